@@ -610,6 +610,15 @@ methods! {
     /// Removes a pin, and lists the remaining ones.
     PinRemove = "pin.remove": pin::PinRemoveRequest => pin::PinListAnswer
         { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Like `pin.add`, but only for a folder.
+    PinSchedule = "pin.schedule": pin::PinScheduleRequest => pin::PinListAnswer, pin::PinEvent
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Like `pin.remove`, but never deletes backups.
+    PinUnschedule = "pin.unschedule": pin::PinUnscheduleRequest => pin::PinListAnswer
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Lists the dated backups at a target.
+    PinHistory = "pin.history": pin::PinHistoryRequest => pin::PinHistoryAnswer
+        { apps: No, space: No, lens: No, console: No, audit: No };
     /// Downloads a pinned backup as CAR files.
     PinExport = "pin.export": pin::PinExportRequest => pin::PinExportAnswer, pin::PinEvent
         { apps: No, space: No, lens: No, console: No, audit: No };

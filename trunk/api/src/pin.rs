@@ -37,6 +37,67 @@ pub struct PinAddRequest {
     /// Time between runs in milliseconds, at least a minute. Defaults to one day.
     #[serde(default)]
     pub interval_ms: Option<u64>,
+    /// Number of backups to keep, from 1 to 1,000. Defaults to the current setting. For a new pin,
+    /// it defaults to the number that this device already has at the target, or 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep: Option<u32>,
+}
+
+/// Adds or changes a pin whose target is a folder.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct PinScheduleRequest {
+    /// Up to 40 letters, digits and hyphens.
+    pub name: String,
+    /// The absolute folder path. Its parent must exist.
+    pub folder: String,
+    /// Time between runs in milliseconds, at least a minute.
+    pub interval_ms: u64,
+    /// Number of backups to keep, from 1 to 1,000.
+    pub keep: u32,
+}
+
+/// Removes a pin, and keeps its backups.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct PinUnscheduleRequest {
+    /// The pin.
+    pub name: String,
+}
+
+/// Lists the backups at a target. Give either `name`, or `location` and `words`.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct PinHistoryRequest {
+    /// A pin of the current identity.
+    #[serde(default)]
+    pub name: Option<String>,
+    /// Any target.
+    #[serde(default)]
+    pub location: Option<PinLocation>,
+    /// The recovery words, which identify the backups at `location`.
+    #[serde(default)]
+    pub words: Option<Secret>,
+}
+
+/// The backups of all of an identity's devices at one target.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct PinHistoryAnswer {
+    /// Newest first.
+    pub backups: Vec<DatedBackup>,
+}
+
+/// An entry in a target's history.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct DatedBackup {
+    /// The CID that links the whole backup.
+    pub root: String,
+    /// The short id of the device that uploaded it.
+    pub device: String,
+    /// Creation time, in Unix milliseconds. Absent if the root block is unreadable.
+    #[serde(default)]
+    pub created_ms: Option<u64>,
+    /// Number of attachments and spaces that it omits.
+    pub left_out: u64,
+    /// Whether its root block is unreadable, or the pin's last run could not repair it.
+    pub damaged: bool,
 }
 
 /// Selects the pins to run.
@@ -93,6 +154,12 @@ pub struct PinStatus {
     pub address: String,
     /// Time between runs, in milliseconds.
     pub interval_ms: u64,
+    /// Number of backups to keep. Absent means 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep: Option<u32>,
+    /// Whether the pod's disk is too full to save changes to pins, so a restart would lose them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unsaved: bool,
     /// The last successful run.
     #[serde(default)]
     pub last: Option<PinRun>,
@@ -112,12 +179,21 @@ pub struct PinRun {
     pub blocks: u64,
     /// Number of those blocks that were read back and verified.
     pub blocks_audited: u64,
-    /// Number of blocks that the target had lost or corrupted. The backup is whole again.
+    /// Number of blocks that the target had lost or corrupted. This backup is whole again.
     pub blocks_damaged: u64,
     /// Number of bytes uploaded.
     pub bytes_uploaded: u64,
     /// Number of attachments and spaces omitted because they are damaged or missing on this device.
     pub left_out: u64,
+    /// Number of backups that this device has at the target, including this one.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub backups: u64,
+    /// Creation time of the oldest of them, in Unix milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub oldest_ms: Option<u64>,
+    /// The roots of earlier backups with damage that this device cannot repair.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub backups_damaged: Vec<String>,
     /// The result for each space, and anything else that is not in the identity's backup.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holdings: Vec<crate::backup::HoldingReport>,
@@ -138,6 +214,12 @@ pub struct PinExportRequest {
     /// The backup's root. Defaults to the backup with the newest data.
     #[serde(default)]
     pub root: Option<String>,
+    /// Ignores backups created after this time, in Unix milliseconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_ms: Option<u64>,
+    /// Whether to leave the piece CIDs empty. Computing them takes most of an export's CPU time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub skip_pieces: bool,
     /// The absolute path of a new file.
     pub to: String,
     /// Whether to skip missing and corrupt blocks instead of failing.
@@ -150,7 +232,7 @@ pub struct PinExportRequest {
 pub struct PinExportAnswer {
     /// The backup that was downloaded.
     pub backup: PinnedBackup,
-    /// The identity's other backups at the target, in order of preference.
+    /// The other recent backups at the target, in order of preference.
     pub others: Vec<PinnedBackup>,
     /// The identity's file, then one for each space.
     pub files: Vec<PinCar>,

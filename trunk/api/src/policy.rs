@@ -92,8 +92,8 @@ pub enum Lens {
 /// Whether the web console may call a method.
 ///
 /// A page must not reach any file outside its transfers, so a method that takes a path is `No` or
-/// `File`. The exception is `backup.schedule`, which only adds encrypted files to a folder, under
-/// names of its own.
+/// `File`. The exceptions are `backup.schedule` and `pin.schedule`, which only add encrypted files
+/// to a folder, under names of their own.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Console {
     /// The call is refused.

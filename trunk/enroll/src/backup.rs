@@ -6,12 +6,14 @@
 //! - `unconfirmed`: the events after the checkpoint
 //! - `write`, `read`: the CAR file
 //! - `live`: its blocks on this device, which files and pins copy
+//! - `sets`, `blocks`, `spool`: choosing and reading those blocks
 //! - `check`: verification without the recovery kit
 //! - `spaces`: the backups of spaces, in a folder next to the file
 //! - `listing`: the record that names those spaces
 //! - `rank`: which of several backups has the newest data
 //! - `schedule`: periodic backups and their retention
 
+mod blocks;
 mod check;
 mod dag;
 pub(crate) mod listing;
@@ -19,10 +21,13 @@ mod live;
 pub mod rank;
 mod read;
 pub mod schedule;
+mod sets;
 pub(crate) mod spaces;
+mod spool;
 pub(crate) mod unconfirmed;
 mod write;
 
+pub use blocks::SetReader;
 pub use dag::Contents;
 pub use live::LiveBackup;
 pub use read::Backup;
@@ -131,10 +136,10 @@ async fn back_up(
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
     check_preconditions(identity, path)?;
-    if !may_publish_checkpoint(identity).await? {
-        return write_file(identity, LiveBackup::of(identity, listing).await?, path, events).await;
-    }
     let runs = settled_runs(identity).await?;
+    if !may_publish_checkpoint(identity).await? {
+        return write_detached(identity, (runs, listing), path, events).await;
+    }
     if let Some(id) = snapshot::current(identity).await? {
         match write_checkpoint(identity, id, (runs.clone(), listing), path, events).await {
             Err(error) if error.id == Problem::DAMAGED.id => {
@@ -145,6 +150,9 @@ async fn back_up(
     }
     match snapshot::cut_confirmed(identity).await {
         Ok(cut) => write_checkpoint(identity, cut.snapshot.id, (runs, listing), path, events).await,
+        Err(error) if error.id == Problem::DISK.id => {
+            write_detached(identity, (runs, listing), path, events).await
+        }
         Err(error) => Err(match snapshot::newest_own(identity).await {
             Ok(Some(last)) => error.hint(format!(
                 "to back up the last checkpoint instead: rhizome snapshot export {} --id {last}",
@@ -183,6 +191,18 @@ async fn write_checkpoint(
         return Err(ApiError::new(Problem::PRECONDITION, message).hint("retry without --id"));
     }
     written
+}
+
+/// Writes a new checkpoint without storing it on the pod's disk.
+async fn write_detached(
+    identity: &Arc<Identity>,
+    (runs, listing): (Vec<Run>, Option<&[u8]>),
+    path: &Path,
+    events: &Events,
+) -> Result<ExportAnswer, ApiError> {
+    let scratch = path.parent().unwrap_or(path);
+    let backup = LiveBackup::detached(identity, runs, listing, scratch).await?;
+    write_file(identity, backup, path, events).await
 }
 
 async fn write_file(

@@ -10,7 +10,7 @@ use rhizome_api::pin::PinEvent;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, Codec, decode_own};
 use rhizome_home::clock;
-use rhizome_pin::{Findings, Pin};
+use rhizome_pin::{AUDIT_BLOCKS, Findings};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Bounds the memory that a malicious DAG can claim.
@@ -22,38 +22,77 @@ type Fetched = (Cid, Option<Vec<u8>>);
 /// The findings of one run. No intact block is read twice.
 pub(crate) struct Audit {
     pub findings: Findings,
+    /// Damage that an earlier run could not repair. Finding it again starts no full audit.
+    known_lost: BTreeSet<Cid>,
     /// The links of each intact inner node.
     links: BTreeMap<Cid, Vec<Cid>>,
     bytes: u64,
 }
 
 impl Audit {
-    pub fn new(is_full: bool) -> Self {
-        Self { findings: Findings::new(is_full), links: BTreeMap::new(), bytes: 0 }
+    pub fn new(is_full: bool, known_lost: BTreeSet<Cid>) -> Self {
+        Self { findings: Findings::new(is_full), known_lost, links: BTreeMap::new(), bytes: 0 }
     }
 
-    /// Reads all inner nodes below `root`, a random sample of the leaves, and the leaves that
-    /// `listed` lacks. Returns the reachable blocks.
+    /// The blocks that are missing or corrupt at the target.
+    pub fn lost(&self) -> impl Iterator<Item = &Cid> {
+        self.findings.unrepaired().chain(self.known_lost.difference(self.findings.intact()))
+    }
+
+    /// Reads all inner nodes below `roots`, a random sample of the leaves, and the leaves that
+    /// were lost or that `listed` lacks. Returns the reachable blocks.
     pub async fn check(
         &mut self,
         target: &dyn Target,
-        root: Cid,
+        roots: &[Cid],
         listed: Option<&BTreeSet<Cid>>,
         events: &Events,
     ) -> Result<BTreeSet<Cid>, ApiError> {
-        let mut walk = Walk::new(root);
+        let blocks = self.reachable(target, roots, events).await?;
+        let mut sample = self.sample(&blocks);
+        sample.extend(listed.iter().flat_map(|listed| blocks.difference(listed)));
+        sample.extend(self.known_lost.intersection(&blocks));
+        self.read(target, sample, events).await?;
+        self.read(target, self.findings.remaining(&blocks), events).await?;
+        Ok(blocks)
+    }
+
+    /// The blocks below `roots`. Reads only inner nodes.
+    pub async fn reachable(
+        &mut self,
+        target: &dyn Target,
+        roots: &[Cid],
+        events: &Events,
+    ) -> Result<BTreeSet<Cid>, ApiError> {
+        let mut walk = Walk::new(roots);
         while let Some(mut level) = walk.next_level() {
             level.retain(|cid| cid.codec() == Codec::DagCbor);
             self.read(target, level.clone(), events).await?;
             level.iter().filter_map(|cid| self.links.get(cid)).try_for_each(|it| walk.add(it))?;
         }
-        let blocks = walk.seen.difference(self.findings.intact()).copied().collect();
-        let unread = Pin { manifest: root, blocks, targets: BTreeSet::new() };
-        let mut sample = rhizome_pin::sample(&unread, "", clock::random());
-        sample.extend(listed.iter().flat_map(|listed| walk.seen.difference(listed)));
-        self.read(target, sample, events).await?;
-        self.read(target, self.findings.remaining(&walk.seen), events).await?;
         Ok(walk.seen)
+    }
+
+    /// The lost blocks, and the inner nodes that lead to one.
+    pub fn affected(&self) -> BTreeSet<Cid> {
+        let (mut affected, mut before) = (BTreeSet::from_iter(self.lost().copied()), 0);
+        while affected.len() > before {
+            before = affected.len();
+            for (node, links) in &self.links {
+                if links.iter().any(|link| affected.contains(link)) {
+                    affected.insert(*node);
+                }
+            }
+        }
+        affected
+    }
+
+    /// CIDs are hashes, so those after a random one are a random sample.
+    fn sample(&self, blocks: &BTreeSet<Cid>) -> Vec<Cid> {
+        let start = Cid::from_digest(Codec::Raw, clock::random());
+        let all = blocks.range(start..).chain(blocks.range(..start));
+        let unread = all.filter(|cid| !self.findings.intact().contains(cid));
+        unread.take(AUDIT_BLOCKS).copied().collect()
     }
 
     async fn read(
@@ -66,7 +105,9 @@ impl Audit {
         let mut fetched = fetch_all(target, cids);
         while let Some((cid, bytes)) = fetched.try_next().await? {
             let Some(bytes) = bytes else {
-                self.findings.record_damage(cid);
+                if !self.known_lost.contains(&cid) {
+                    self.findings.record_damage(cid);
+                }
                 continue;
             };
             if cid.codec() == Codec::DagCbor {
@@ -88,8 +129,8 @@ pub(crate) struct Walk {
 }
 
 impl Walk {
-    pub fn new(root: Cid) -> Self {
-        Self { seen: [root].into(), next: vec![root] }
+    pub fn new(roots: &[Cid]) -> Self {
+        Self { seen: roots.iter().copied().collect(), next: roots.to_vec() }
     }
 
     pub fn next_level(&mut self) -> Option<Vec<Cid>> {

@@ -1,41 +1,49 @@
 //! Orders the backups at a target by their data. Upload times only break ties.
 
-use crate::audit::{fetch, fetch_head};
+use crate::audit::fetch;
 use crate::head::Head;
-use crate::targets::{self, Committed, Namespace, Target};
-use rhizome_api::pin::{PinLocation, PinnedBackup};
+use crate::history::Candidate;
+use crate::targets::{Namespace, Target};
+use rhizome_api::pin::PinExportRequest;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;
 use rhizome_enroll::backup::rank::{Summary, rank};
+use rhizome_home::clock;
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use tokio::runtime::Handle;
 use tokio::task::block_in_place;
 
-/// One device's backup.
-pub(crate) struct Candidate {
-    pub backup: PinnedBackup,
-    /// The error if the backup cannot be ranked.
-    pub head: Result<Head, ApiError>,
-    pub target: Box<dyn Target>,
+/// Drops the backups that a later one of the same device supersedes, since ranking reads a whole
+/// control log for each. `all` has the newest first.
+fn shortlist(mut all: Vec<Candidate>, request: &PinExportRequest) -> Vec<Candidate> {
+    all.retain(|it| request.at_ms.is_none_or(|at_ms| it.backup.created_ms <= Some(at_ms)));
+    let mut by_device = BTreeMap::<_, Vec<Head>>::new();
+    for it in &all {
+        let past = it.head.iter().filter(|head| head.is_past(clock::now_ms()));
+        by_device.entry(it.backup.device.clone()).or_default().extend(past.cloned());
+    }
+    // The second newest is suggested if the newest is damaged. A date means one backup.
+    let recent = if request.at_ms.is_some() { 1 } else { 2 };
+    all.retain(|it| {
+        let (heads, Ok(head)) = (&by_device[&it.backup.device], &it.head) else { return true };
+        !heads.iter().skip(recent).any(|older| older == head)
+            || request.root.as_ref() == Some(&it.backup.root)
+            || heads[0].retained(heads, |_| heads[0].left_out > 0).contains(&head)
+    });
+    all
 }
 
-/// The owner's backups, best first. Unreadable ones could be the best, so they come first unless
-/// the restore may be `incomplete`.
-pub(crate) async fn candidates(
-    location: &PinLocation,
-    namespace: Namespace,
-    incomplete: bool,
-) -> Result<Vec<Candidate>, ApiError> {
+/// The backups that match a request, best first. Unreadable ones could be the best, so they come
+/// first unless the restore may be incomplete.
+pub(crate) fn candidates(
+    all: Vec<Candidate>,
+    namespace: &Namespace,
+    request: &PinExportRequest,
+) -> Vec<Candidate> {
     let (mut found, mut summaries) = (Vec::new(), Vec::new());
-    let backups = targets::open(location, namespace.clone())?.backups().await?;
-    for Committed { device, root, gateway } in backups {
-        let mut location = location.clone();
-        location.gateway = location.gateway.or(gateway);
-        let namespace = Namespace { device: device.clone(), ..namespace.clone() };
-        let target = targets::open(&location, namespace.clone())?;
-        let head = fetch_head(&*target, root).await.and_then(|it| it.ok_or_else(|| damaged(root)));
-        let created_ms = head.as_ref().ok().map(|head| head.created_ms);
+    for Candidate { backup, head, target } in shortlist(all, request) {
+        let root = &backup.root;
         let mut summary = None;
         let head = head.and_then(|head| {
             let owner = |it: &Summary| Namespace::new(&it.genesis().root(), String::new()).owner;
@@ -46,15 +54,13 @@ pub(crate) async fn candidates(
                 .map(|_| head)
                 .ok_or_else(|| ApiError::new(Problem::PIN_DAMAGED, message))
         });
-        let backup =
-            PinnedBackup { root: root.to_string(), device, created_ms, ..Default::default() };
         found.push(Candidate { backup, head, target });
         summaries.push(summary);
     }
     let mut ranked: Vec<_> = block_in_place(|| rank(&summaries)).into_iter().zip(found).collect();
     ranked.sort_by_key(|(rank, it)| {
         let tie = it.head.as_ref().ok().map(|head| (Reverse(head.left_out), head.created_ms));
-        Reverse((rank.is_none() && !incomplete, *rank, tie))
+        Reverse((rank.is_none() && !request.incomplete, *rank, tie))
     });
     let described = ranked.into_iter().map(|(rank, mut it)| {
         if let Some(rank) = rank {
@@ -63,7 +69,7 @@ pub(crate) async fn candidates(
         }
         it
     });
-    Ok(described.collect())
+    described.collect()
 }
 
 /// The best backup of each space that `chosen` has or omits. A space has its own order, so that can

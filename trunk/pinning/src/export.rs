@@ -1,16 +1,18 @@
 //! Downloads a pinned backup as ordinary backup files, with their Filecoin piece CIDs.
 
 use crate::audit::{Walk, fetch_all, links};
-use crate::choice::{self, Candidate, candidates, damaged};
+use crate::choice::{self, candidates, damaged};
+use crate::history::{self, Candidate};
 use crate::targets::{Namespace, Target, redact};
 use crate::{Events, schedule};
 use futures_util::TryStreamExt;
 use futures_util::future::BoxFuture;
-use rhizome_api::pin::{PinCar, PinEvent, PinExportAnswer, PinExportRequest, PinLocation};
+use rhizome_api::pin::{
+    PinCar, PinEvent, PinExportAnswer, PinExportRequest, PinHistoryRequest, PinLocation,
+};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, car};
 use rhizome_enroll::backup::write_error;
-use rhizome_enroll::recovery::parse_kit;
 use rhizome_home::atomic_file::Draft;
 use rhizome_node::Caller;
 use rhizome_pin::PieceHasher;
@@ -36,18 +38,9 @@ pub fn export(
         if path.symlink_metadata().is_ok() {
             return Err(write_error(path, &ErrorKind::AlreadyExists.into()));
         }
-        let (location, namespace) = match (&request.name, &request.location, &request.words) {
-            (Some(name), None, None) => {
-                let identity = caller.person()?;
-                let entry = schedule::entry(caller.node(), &identity, name)?;
-                (entry.location, Namespace::of(&identity).await?)
-            }
-            (None, Some(location), Some(words)) => {
-                let key = parse_kit(words)?.root().public();
-                (location.clone(), Namespace::new(&key, String::new()))
-            }
-            _ => return Err(usage("give either `name`, or `location` and `words`")),
-        };
+        let PinExportRequest { name, location, words, .. } = request.clone();
+        let (schedule::Entry { location, .. }, namespace) =
+            history::locate(caller, PinHistoryRequest { name, location, words }).await?;
         let _lock = schedule::lock(caller.node()).await;
         download(&location, namespace, &request, &events).await.map_err(|it| redact(it, &location))
     })
@@ -59,7 +52,13 @@ async fn download(
     request: &PinExportRequest,
     events: &Events,
 ) -> Result<PinExportAnswer, ApiError> {
-    let mut found = candidates(location, namespace, request.incomplete).await?;
+    let all = history::read(location, &namespace).await?;
+    let has_backups = !all.is_empty();
+    let mut found = candidates(all, &namespace, request);
+    if has_backups && found.is_empty() {
+        let message = format!("{} has no backup from that time or earlier", location.address);
+        return Err(ApiError::new(Problem::NOT_FOUND, message).hint("rhizome pin history --help"));
+    }
     let wanted = request.root.as_ref();
     let Some(at) = found.iter().position(|it| wanted.is_none_or(|root| *root == it.backup.root))
     else {
@@ -121,14 +120,15 @@ impl Download<'_> {
     ) -> Result<(Draft, PinCar), ApiError> {
         let failed = |error| write_error(path, &error);
         let mut draft = Draft::begin(path.parent().unwrap_or(path)).map_err(failed)?;
-        let (mut hasher, mut file_bytes) = (PieceHasher::default(), 0);
+        let mut hasher = (!self.request.skip_pieces).then(PieceHasher::default);
+        let mut file_bytes = 0;
         let mut append = |bytes: &[u8]| {
             file_bytes += bytes.len() as u64;
-            hasher.update(bytes);
+            hasher.iter_mut().for_each(|hasher| hasher.update(bytes));
             draft.write_all(bytes).map_err(failed)
         };
         append(&car::header(&[root]))?;
-        let mut walk = Walk::new(root);
+        let mut walk = Walk::new(&[root]);
         while let Some(level) = walk.next_level() {
             let mut fetched = fetch_all(target, level);
             while let Some((cid, block)) = fetched.try_next().await? {
@@ -149,14 +149,14 @@ impl Download<'_> {
                 let _ = self.events.try_send(progress);
             }
         }
-        let piece = hasher.finish();
+        let piece = hasher.map(PieceHasher::finish);
         let car = PinCar {
             path: path.display().to_string(),
             root: root.to_string(),
             bytes: file_bytes,
-            piece_cid: piece.cid(),
-            piece_cid_v1: piece.cid_v1(),
-            piece_bytes: piece.padded_bytes(),
+            piece_cid: piece.map(|it| it.cid()).unwrap_or_default(),
+            piece_cid_v1: piece.map(|it| it.cid_v1()).unwrap_or_default(),
+            piece_bytes: piece.map_or(0, |it| it.padded_bytes()),
         };
         Ok((draft, car))
     }

@@ -5,6 +5,9 @@ use rhizome_block::{Block, CborError, Cid, Version, decode, kind};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// Backup times keep increasing across clock adjustments up to this size.
+const CLOCK_SKEW_MS_MAX: u64 = 60_000;
+
 kind! {
     /// Kind of a pinned backup's root block.
     PinKind = "pin"
@@ -48,6 +51,19 @@ impl Head {
         (self.backup, &self.spaces, self.left_out) == (other.backup, &other.spaces, other.left_out)
     }
 
+    /// False if its time comes from a clock that has been set back since.
+    pub const fn is_past(&self, now_ms: u64) -> bool {
+        self.created_ms <= now_ms.saturating_add(CLOCK_SKEW_MS_MAX)
+    }
+
+    /// The newest of the `others` that, with this one, make `keep` backups. Those dated after this
+    /// one were made before the clock was set back, so they expire first.
+    pub fn dated<'a>(&self, others: &'a [Self], keep: u32) -> Vec<&'a Self> {
+        let mut others: Vec<_> = others.iter().filter(|head| *head != self).collect();
+        others.sort_by_key(|head| (head.created_ms <= self.created_ms, head.created_ms));
+        others.into_iter().rev().take(keep.saturating_sub(1) as usize).collect()
+    }
+
     /// The earlier backup to keep beside this one: the most complete, if it omits less. It may hold
     /// the only intact copy of an attachment.
     pub fn fallback<'a>(&self, earlier: &'a [Self]) -> Option<&'a Self> {
@@ -55,7 +71,7 @@ impl Head {
         better.min_by_key(|head| (head.left_out, std::cmp::Reverse(head.created_ms)))
     }
 
-    /// All earlier backups to keep: the [fallback](Self::fallback), and one for each space that
+    /// Backups that never expire: the [fallback](Self::fallback), and one for each space that
     /// this backup `misses`. That is the newest if the space is absent, and otherwise the oldest,
     /// which still has its attachments.
     pub fn retained<'a>(
@@ -99,6 +115,18 @@ mod tests {
         let mut newer = FIXTURE.to_vec();
         newer[9] = 2;
         assert_eq!(Head::read(&newer).unwrap_err().id, Problem::FORMAT.id);
+    }
+
+    #[test]
+    fn the_oldest_backups_expire_and_a_wrong_clock_expires_no_more() {
+        let stored = [20, 10, 900, 30].map(|ms| head(ms, 0, "a"));
+        let kept = |ms, keep| -> Vec<u64> {
+            head(ms, 0, "a").dated(&stored, keep).iter().map(|it| it.created_ms).collect()
+        };
+        assert_eq!(kept(40, 1), [0_u64; 0]);
+        assert_eq!(kept(40, 3), [30, 20]);
+        assert_eq!(kept(30, 3), [20, 10]);
+        assert_eq!(kept(1, 4), [900, 30, 20]);
     }
 
     #[test]

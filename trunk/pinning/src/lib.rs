@@ -4,7 +4,7 @@
 //! - `head`: the root block of a pinned backup
 //! - `audit`, `upload`: the two halves of a `run`
 //! - `schedule`: the stored pins, and when they run
-//! - `choice`: which of the backups at a target a restore takes
+//! - `history`, `choice`: the backups at a target, and which one a restore takes
 //! - `methods`, `export`: the local API
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns HTTP clients, files and timers")]
 
@@ -12,6 +12,7 @@ mod audit;
 mod choice;
 mod export;
 mod head;
+mod history;
 mod methods;
 mod run;
 mod schedule;
@@ -31,6 +32,9 @@ pub fn register(features: &mut Features, options: &PodOptions) {
         stream PinSync => methods::sync;
         stream PinVerify => methods::verify;
         plain PinRemove => methods::remove;
+        stream PinSchedule => methods::schedule_folder;
+        plain PinUnschedule => methods::unschedule;
+        plain PinHistory => history::list;
         stream PinExport => export::export;
     }
 }

@@ -6,17 +6,21 @@ use crate::targets::{self, Namespace, invalid, redact};
 use futures_util::future::BoxFuture;
 use rhizome_api::backup::BackupFailure;
 use rhizome_api::pin::{
-    PinAddRequest, PinListAnswer, PinLocation, PinRemoveRequest, PinRunRequest,
+    PinAddRequest, PinListAnswer, PinLocation, PinRemoveRequest, PinRunRequest, PinScheduleRequest,
+    PinUnscheduleRequest,
 };
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
 use rhizome_node::{Caller, api_error};
 use rhizome_pin::AUDIT_PAUSE_MS;
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use tokio::task::block_in_place;
 
 const NAME_BYTES_MAX: usize = 40;
+
+/// Every run reads the inner nodes of all backups.
+const KEEP_MAX: u32 = 1000;
 
 type Response<'a> = BoxFuture<'a, Result<PinListAnswer, ApiError>>;
 
@@ -28,16 +32,54 @@ type Response<'a> = BoxFuture<'a, Result<PinListAnswer, ApiError>>;
 pub fn add(caller: &Caller, request: PinAddRequest, events: Events) -> Response<'_> {
     Box::pin(async move {
         let (node, identity, name) = (caller.node(), caller.person()?, request.name.clone());
-        let entry = configure(schedule::entries(node, &identity)?, request)?;
+        let entries = schedule::entries(node, &identity)?;
+        let has_retention = request.keep.is_some() || entries.contains_key(&name);
+        let mut entry = configure(entries, request)?;
         let folder = Path::new(&entry.location.address);
         if folder.is_absolute() {
             block_in_place(|| targets::create_folder(folder, node.dir()))?;
         }
         let target = targets::open(&entry.location, Namespace::of(&identity).await?)?;
-        target.backups().await.map_err(|error| redact(error, &entry.location))?;
+        let backups = target.backups().await.map_err(|error| redact(error, &entry.location))?;
+        if !has_retention {
+            // Adding a pin again must not delete its history.
+            let device = identity.handle.device().short();
+            let own = backups.iter().filter(|backup| backup.device == device).count();
+            entry.keep = u32::try_from(own).ok().filter(|keep| *keep > 1);
+        }
         schedule::change(node, &identity, |entries| entries.insert(name.clone(), entry))?;
         run_selected(caller, Some(name), false, events).await
     })
+}
+
+/// Like [`add`], for the console, which must not make the pod contact a server.
+///
+/// # Errors
+///
+/// Also fails if the folder is not an absolute path.
+pub fn schedule_folder(
+    caller: &Caller,
+    request: PinScheduleRequest,
+    events: Events,
+) -> Response<'_> {
+    let PinScheduleRequest { name, folder, interval_ms, keep } = request;
+    if !Path::new(&folder).is_absolute() {
+        let error = ApiError::new(Problem::USAGE, "the backup folder must be an absolute path");
+        return Box::pin(std::future::ready(Err(error)));
+    }
+    let address = Path::new(&folder).components().collect::<PathBuf>().display().to_string();
+    let location = PinLocation { address, ..PinLocation::default() };
+    let (interval_ms, keep) = (Some(interval_ms), Some(keep));
+    add(caller, PinAddRequest { name, location, interval_ms, keep }, events)
+}
+
+/// Like [`remove`], for the console, which must not delete a target's backups.
+///
+/// # Errors
+///
+/// Fails if the pin is unknown.
+pub fn unschedule(caller: &Caller, request: PinUnscheduleRequest) -> Response<'_> {
+    remove(caller, PinRemoveRequest { name: request.name, delete: false })
 }
 
 /// Lists the caller's pins.
@@ -81,7 +123,7 @@ pub fn remove(caller: &Caller, request: PinRemoveRequest) -> Response<'_> {
             let target = targets::open(&entry.location, Namespace::of(&identity).await?)?;
             target.retain(&BTreeSet::new()).await.map_err(|it| redact(it, &entry.location))?;
         }
-        schedule::change(node, &identity, |entries| entries.remove(&request.name))?;
+        schedule::remove(node, &identity, &request.name)?;
         list(caller).await
     })
 }
@@ -114,7 +156,7 @@ async fn run_selected(
 
 /// Validates a request, and fills in absent settings from the pin that it changes.
 fn configure(mut entries: Entries, request: PinAddRequest) -> Result<Entry, ApiError> {
-    let PinAddRequest { name, location: new, interval_ms } = request;
+    let PinAddRequest { name, location: new, interval_ms, keep } = request;
     let refuse = |problem, why: &str| ApiError::new(problem, format!("cannot add the pin: {why}"));
     let is_name = name.len() <= NAME_BYTES_MAX
         && name.starts_with(|first: char| first.is_ascii_alphanumeric())
@@ -124,6 +166,9 @@ fn configure(mut entries: Entries, request: PinAddRequest) -> Result<Entry, ApiE
     }
     if interval_ms.is_some_and(|ms| ms < INTERVAL_MS_MIN) {
         return Err(refuse(Problem::USAGE, "the interval must be at least a minute"));
+    }
+    if keep.is_some_and(|keep| !(1..=KEEP_MAX).contains(&keep)) {
+        return Err(refuse(Problem::USAGE, "it can keep from 1 to 1,000 backups"));
     }
     let current = entries.remove(&name);
     if current.as_ref().is_some_and(|it| it.location.address != new.address) {
@@ -146,5 +191,6 @@ fn configure(mut entries: Entries, request: PinAddRequest) -> Result<Entry, ApiE
     if address.starts_with("service:") && (kubo.is_none() || gateway.is_none()) {
         return Err(invalid("a pinning service needs --kubo URL and --gateway URL"));
     }
-    Ok(Entry { location, interval_ms: interval_ms.unwrap_or(current.interval_ms), ..current })
+    let keep = keep.or(current.keep).filter(|keep| *keep > 1);
+    Ok(Entry { location, keep, interval_ms: interval_ms.unwrap_or(current.interval_ms), ..current })
 }

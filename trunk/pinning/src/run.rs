@@ -1,4 +1,4 @@
-//! One run of a pin: audit the stored backup, upload and audit the new one, release the old one.
+//! One run of a pin: audit the stored backups, upload and audit a new one, release expired ones.
 
 use crate::Events;
 use crate::audit::{Audit, fetch_head};
@@ -8,38 +8,35 @@ use crate::targets::{self, Namespace, Target};
 use crate::upload::Uploader;
 use rhizome_api::pin::PinRun;
 use rhizome_api::{ApiError, Problem};
-use rhizome_block::Cid;
+use rhizome_block::{Block, Cid};
 use rhizome_enroll::backup::misses;
 use rhizome_home::clock;
 use rhizome_node::{Identity, Node};
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::sync::Arc;
 
 /// The second attempt repairs the damage that the audit of the first one found.
 const ATTEMPTS: usize = 2;
 
-/// Backup times keep increasing across clock adjustments up to this size.
-const CLOCK_SKEW_MS_MAX: u64 = 60_000;
-
+/// Also returns the lost blocks of the retained backups.
 pub(crate) async fn run(
     node: &Node,
     identity: &Arc<Identity>,
     entry: &Entry,
     audit: &mut Audit,
     events: &Events,
-) -> Result<PinRun, ApiError> {
+) -> Result<(PinRun, Vec<Cid>), ApiError> {
     let (at_ms, namespace) = (clock::now_ms(), Namespace::of(identity).await?);
     let target = &*targets::open(&entry.location, namespace.clone())?;
     let (mut heads, stored) = survey(target, &namespace, entry, audit, events).await?;
-    let mut uploader = Uploader::new(target, stored, events);
+    let (mut uploader, mut failed) = (Uploader::new(target, stored, events), Vec::new());
+    let folder = Path::new(&entry.location.address);
+    let scratch = if folder.is_absolute() { folder } else { node.dir() };
     for _ in 0..ATTEMPTS {
-        for cid in audit.findings.unrepaired() {
-            uploader.stored.remove(cid);
-        }
-        let (mut head, holdings) = uploader.add_identity(node, identity).await?;
-        // A time in the future comes from a clock that has been corrected since.
-        let latest_ms = clock::now_ms().saturating_add(CLOCK_SKEW_MS_MAX);
-        let past = heads.iter().filter(|head| head.created_ms <= latest_ms);
+        repair(identity, entry, audit, &mut uploader).await?;
+        let (mut head, holdings) = uploader.add_identity(node, identity, scratch).await?;
+        let past = heads.iter().filter(|head| head.is_past(clock::now_ms()));
         let newest = past.max_by_key(|head| head.created_ms);
         // After damage, a new root makes a pinning service fetch the missing blocks again.
         let is_undamaged = audit.findings.damaged().is_empty();
@@ -53,10 +50,13 @@ pub(crate) async fn run(
                 target.commit(head.to_block().cid).await?;
             }
         }
-        let (root, listed) = (head.to_block().cid, target.list().await?);
-        let mut live = audit.check(target, root, listed.as_ref(), events).await?;
-        if audit.findings.unrepaired().any(|cid| live.contains(cid)) {
-            heads.push(head);
+        let root = head.to_block().cid;
+        let live = audit.check(target, &[root], target.list().await?.as_ref(), events).await?;
+        if audit.lost().any(|cid| live.contains(cid)) {
+            if !heads.contains(&head) {
+                failed.push(head.clone());
+                heads.push(head);
+            }
             continue;
         }
         let run = PinRun {
@@ -68,15 +68,15 @@ pub(crate) async fn run(
             bytes_uploaded: uploader.bytes,
             left_out: head.left_out,
             holdings,
+            ..PinRun::default()
         };
-        for earlier in head.retained(&heads, |id| misses(&run.holdings, id)) {
-            live.extend(audit.check(target, earlier.to_block().cid, None, events).await?);
-        }
-        // An unreadable node of an earlier backup may lead to the only copy of an omitted file.
-        if head.left_out == 0 || audit.findings.unrepaired().next().is_none() {
-            target.retain(&live).await?;
-        }
-        return Ok(run);
+        drop((live, uploader));
+        // A failed attempt must not displace a dated backup.
+        let dated: Vec<_> = heads.iter().filter(|it| !failed.contains(it)).cloned().collect();
+        let mut kept = head.retained(&heads, |id| misses(&run.holdings, id));
+        kept.extend(head.dated(&dated, entry.keep.unwrap_or(1)));
+        kept.push(&head);
+        return release_others(target, &kept, run, audit, events).await;
     }
     let advice = match entry.location.address.starts_with("kubo:") {
         true => "stop kubo and run ipfs repo verify --drop",
@@ -84,6 +84,55 @@ pub(crate) async fn run(
     };
     let message = format!("blocks are missing or corrupt even after a new upload; {advice}");
     Err(ApiError::new(Problem::PIN_DAMAGED, message))
+}
+
+/// Has lost blocks uploaded again, including those of earlier backups that the identity still has.
+async fn repair(
+    identity: &Identity,
+    entry: &Entry,
+    audit: &Audit,
+    uploader: &mut Uploader<'_>,
+) -> Result<(), ApiError> {
+    for cid in audit.lost() {
+        uploader.stored.remove(cid);
+    }
+    if entry.keep.is_some() {
+        for &cid in audit.findings.unrepaired() {
+            if let Some(bytes) = identity.handle.block(cid).await? {
+                uploader.add(Block { cid, bytes }).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Deletes everything that the `kept` backups do not link, and completes the run's result.
+async fn release_others(
+    target: &dyn Target,
+    kept: &[&Head],
+    run: PinRun,
+    audit: &mut Audit,
+    events: &Events,
+) -> Result<(PinRun, Vec<Cid>), ApiError> {
+    let mut roots: Vec<Cid> = kept.iter().map(|head| head.to_block().cid).collect();
+    roots.sort_unstable();
+    roots.dedup();
+    let live = audit.reachable(target, &roots, events).await?;
+    let mut lost: Vec<Cid> = audit.lost().copied().collect();
+    // An unreadable node of an earlier backup may lead to the only copy of an omitted file.
+    if run.left_out == 0 || lost.is_empty() {
+        target.retain(&live).await?;
+        lost.retain(|cid| live.contains(cid));
+    }
+    let affected = audit.affected();
+    let damaged = roots.iter().filter(|root| affected.contains(root));
+    let run = PinRun {
+        backups: roots.len() as u64,
+        oldest_ms: kept.iter().map(|head| head.created_ms).min(),
+        backups_damaged: damaged.map(Cid::to_string).collect(),
+        ..run
+    };
+    Ok((run, lost))
 }
 
 /// Audits this device's backups at the target. Returns their heads, and the stored blocks.
@@ -101,10 +150,10 @@ async fn survey(
     {
         audit.findings.record_damage(lost);
     }
-    let (mut heads, mut reachable) = (Vec::new(), BTreeSet::new());
-    for backup in backups {
-        heads.extend(fetch_head(target, backup.root).await?);
-        reachable.extend(audit.check(target, backup.root, listed.as_ref(), events).await?);
+    let (mut heads, roots) = (Vec::new(), Vec::from_iter(backups.iter().map(|it| it.root)));
+    for root in &roots {
+        heads.extend(fetch_head(target, *root).await?);
     }
+    let reachable = audit.check(target, &roots, listed.as_ref(), events).await?;
     Ok((heads, listed.unwrap_or(reachable)))
 }

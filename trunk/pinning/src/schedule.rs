@@ -27,6 +27,9 @@ const STARTUP_DELAY: Duration = Duration::from_secs(2);
 
 const RETRY_MS: u64 = 15 * 60_000;
 
+/// Bounds `pins.json`. With more lost blocks, every audit is a full one.
+const LOST_BLOCKS_MAX: usize = 4096;
+
 /// An identity's pins, by name.
 pub(crate) type Entries = BTreeMap<String, Entry>;
 
@@ -34,10 +37,16 @@ pub(crate) type Entries = BTreeMap<String, Entry>;
 pub(crate) struct Entry {
     pub location: PinLocation,
     pub interval_ms: u64,
+    /// Number of backups to keep, if more than one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keep: Option<u32>,
     pub last: Option<PinRun>,
     pub failure: Option<BackupFailure>,
     /// Whether damage remains unrepaired. A sample could miss it, so the next audit is full.
     pub is_damaged: bool,
+    /// The blocks of earlier backups that the last run could not repair.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lost_blocks: Vec<String>,
 }
 
 impl Entry {
@@ -66,6 +75,12 @@ impl Entry {
                 parts.extend(failed.map(|it| format!("{} {} is affected", it.kind, it.name)));
                 (parts.join("; "), "run rhizome doctor, then ")
             }
+            (_, Some(last)) if !last.backups_damaged.is_empty() => {
+                let count = last.backups_damaged.len();
+                let detail = format!("pin {name} cannot repair {count} of its earlier backups");
+                let action = format!("check the target; rhizome pin history {name} lists them");
+                return Some(Finding::warning("backup", detail, action));
+            }
             (_, Some(PinRun { blocks_damaged: count @ 1.., .. })) => (
                 format!("lost at least {count} of its blocks and was repaired"),
                 "check the target, then ",
@@ -84,15 +99,26 @@ struct Stored {
     pins: BTreeMap<String, Entries>,
 }
 
+impl Stored {
+    fn change<T>(&mut self, identity: &Identity, change: impl FnOnce(&mut Entries) -> T) {
+        change(self.pins.entry(identity.id().to_string()).or_default());
+        self.pins.retain(|_, entries| !entries.is_empty());
+        // A release that reads only version 1 would delete the dated backups.
+        let is_dated = self.pins.values().flat_map(Entries::values).any(|it| it.keep.is_some());
+        self.version = if is_dated { Self::VERSION } else { Self::VERSION_MIN };
+    }
+}
+
 impl Default for Stored {
     fn default() -> Self {
-        Self { version: Self::VERSION, pins: BTreeMap::new() }
+        Self { version: Self::VERSION_MIN, pins: BTreeMap::new() }
     }
 }
 
 impl Content for Stored {
     const FILE: &'static str = "pins.json";
-    const VERSION: u8 = 1;
+    const VERSION: u8 = 2;
+    const VERSION_MIN: u8 = 1;
     const WAY_OUT: &'static str = "delete that file, then run rhizome stop and rhizome pin add";
 }
 
@@ -113,10 +139,12 @@ pub fn register(features: &mut Features, options: &PodOptions) {
 ///
 /// Fails if `pins.json` is unreadable.
 pub fn statuses(node: &Node, identity: &Identity) -> Result<Vec<PinStatus>, ApiError> {
-    let status = |(name, Entry { location, interval_ms, last, failure, .. })| PinStatus {
+    let status = |(name, Entry { location, interval_ms, keep, last, failure, .. })| PinStatus {
         name,
         address: location.address,
         interval_ms,
+        keep,
+        unsaved: node.state::<Scheduler>().file.is_unsaved(),
         last,
         failure,
     };
@@ -145,16 +173,19 @@ pub(crate) fn entry(node: &Node, identity: &Identity, name: &str) -> Result<Entr
     })
 }
 
+/// Adds or updates pins. It succeeds on a full disk, so that the pod can still be backed up.
 pub(crate) fn change<T>(
     node: &Node,
     identity: &Identity,
     change: impl FnOnce(&mut Entries) -> T,
 ) -> Result<(), ApiError> {
-    let apply = |stored: &mut Stored| {
-        change(stored.pins.entry(identity.id().to_string()).or_default());
-        stored.pins.retain(|_, entries| !entries.is_empty());
-    };
-    block_in_place(|| node.state::<Scheduler>().file.change(apply))
+    let file = &node.state::<Scheduler>().file;
+    block_in_place(|| file.change_or_defer(|stored| stored.change(identity, change)))
+}
+
+pub(crate) fn remove(node: &Node, identity: &Identity, name: &str) -> Result<(), ApiError> {
+    let file = &node.state::<Scheduler>().file;
+    block_in_place(|| file.change(|stored| stored.change(identity, |all| all.remove(name))))
 }
 
 /// Excludes other runs. There is one lock for all pins, since two addresses can name one target.
@@ -173,10 +204,12 @@ pub(crate) async fn run_pin(
 ) -> Result<(), ApiError> {
     let mut changes = node.state::<Scheduler>().file.subscribe();
     let pin = entry(node, identity, name)?;
-    let mut audit = Audit::new(is_full || pin.is_damaged);
+    let lost = pin.lost_blocks.iter().filter_map(|cid| cid.parse().ok());
+    let mut audit = Audit::new(is_full || pin.is_damaged, lost.collect());
     let reconfigured = async {
         while changes.changed().await.is_ok()
-            && entry(node, identity, name).is_ok_and(|now| now.location == pin.location)
+            && entry(node, identity, name)
+                .is_ok_and(|now| now.location == pin.location && now.keep == pin.keep)
         {}
     };
     let result = tokio::select! {
@@ -187,7 +220,11 @@ pub(crate) async fn run_pin(
     };
     let result = result.map_err(|error| targets::redact(error, &pin.location));
     let record = |entry: &mut Entry| match &result {
-        Ok(run) => (entry.last, entry.failure, entry.is_damaged) = (Some(run.clone()), None, false),
+        Ok((run, lost)) => {
+            (entry.last, entry.failure, entry.is_damaged) = (Some(run.clone()), None, false);
+            entry.lost_blocks =
+                lost.iter().take(LOST_BLOCKS_MAX).map(ToString::to_string).collect();
+        }
         // An interrupted run stays due.
         Err(_) if identity.handle.is_closed() => {}
         Err(error) => {
@@ -213,6 +250,7 @@ async fn run_when_due(node: Node, id: String, identity: Weak<Identity>) {
 }
 
 async fn run_due(node: &Node, identity: &Arc<Identity>) {
+    block_in_place(|| node.state::<Scheduler>().file.save_deferred());
     let events = mpsc::channel(1).0;
     for name in entries(node, identity).unwrap_or_default().into_keys() {
         let lock = lock(node).await;
@@ -255,8 +293,13 @@ impl IdentityHook for ScheduleHook {
         file.change(|stored| {
             stored.pins.remove(&from);
             let moved = stored.pins.entry(to.to_string()).or_default();
-            for (name, Entry { location, interval_ms, .. }) in entries {
-                moved.entry(name).or_insert(Entry { location, interval_ms, ..Entry::default() });
+            for (name, Entry { location, interval_ms, keep, .. }) in entries {
+                moved.entry(name).or_insert(Entry {
+                    location,
+                    interval_ms,
+                    keep,
+                    ..Entry::default()
+                });
             }
         })
     }
@@ -288,6 +331,14 @@ mod tests {
         assert_eq!([RETRY_MS - 1, RETRY_MS].map(|now| failed.is_due(now)), [false, true]);
         let damaged = Entry { is_damaged: true, ..failed };
         assert_eq!([RETRY_MS, DAY_MS].map(|now| damaged.is_due(now)), [false, true]);
+    }
+
+    #[test]
+    fn version_2_adds_retention_and_lost_blocks() {
+        let stored = Stored::read(include_bytes!("../fixtures/pins-v2.json")).unwrap();
+        let pin = &stored.pins["identity"]["offsite"];
+        assert_eq!((fixture().keep, pin.keep, pin.lost_blocks.len()), (None, Some(30), 1));
+        assert!(pin.warning("offsite", 10 * DAY_MS).unwrap().detail.contains("cannot repair 1"));
     }
 
     #[test]

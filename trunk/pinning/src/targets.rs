@@ -1,5 +1,6 @@
 //! The storage that a pin uses, and the parsing of its address.
 
+mod folder;
 mod http;
 mod kubo;
 mod objects;
@@ -15,7 +16,10 @@ use rhizome_node::{Identity, api_error};
 use std::collections::BTreeSet;
 use std::path::Path;
 
-pub(crate) use objects::create_folder;
+pub(crate) use folder::create_folder;
+
+/// The top folder. Only `pin add` creates it, so an empty mount point is never filled.
+const TOP: &str = "rhizome-pins";
 
 /// Concurrent requests to one target.
 pub(crate) const REQUESTS_MAX: usize = 8;
@@ -37,6 +41,16 @@ impl Namespace {
     pub async fn of(identity: &Identity) -> Result<Self, ApiError> {
         let key = identity.handle.look(|replica, _| replica.control().genesis().root()).await?;
         Ok(Self::new(&key, identity.handle.device().short()))
+    }
+
+    /// Relative to the owner's folder.
+    fn root_path(&self, root: Cid) -> String {
+        format!("roots/{}-{root}", self.device)
+    }
+
+    /// Relative to the owner's folder.
+    fn block_path(&self, cid: Cid) -> String {
+        format!("{}/{:02x}/{cid}", self.device, cid.digest()[0])
     }
 
     /// The start of the IPFS pin names of all of the owner's devices.
@@ -77,6 +91,7 @@ pub(crate) trait Target: Send + Sync {
     /// The unverified bytes of a block, or `None` if it is missing or oversized.
     async fn get(&self, cid: Cid) -> Result<Option<Vec<u8>>, ApiError>;
 
+    /// The blocks may be unreadable until the next commit.
     async fn put(&self, blocks: Vec<Block>) -> Result<(), ApiError>;
 
     /// Makes an uploaded backup durable and visible.
@@ -105,7 +120,7 @@ pub(crate) fn open(
         "kubo" => Box::new(kubo::Kubo::new(url, credentials, namespace)?),
         "service" => Box::new(service::Service::new(url, location, namespace)?),
         _ if Path::new(address).is_absolute() => {
-            Box::new(objects::Objects::folder(Path::new(address), namespace)?)
+            Box::new(folder::Folder::open(Path::new(address), namespace)?)
         }
         _ => return Err(invalid("expected a folder, s3://BUCKET, kubo:URL or service:URL")),
     })

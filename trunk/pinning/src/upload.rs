@@ -12,6 +12,7 @@ use rhizome_node::api_error::with_causes;
 use rhizome_node::{Identity, Node};
 use rhizome_pin::Batch;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::sync::Arc;
 use tokio::task::block_in_place;
 
@@ -35,15 +36,17 @@ impl<'a> Uploader<'a> {
         &mut self,
         node: &Node,
         identity: &Arc<Identity>,
+        scratch: &Path,
     ) -> Result<(Head, Vec<HoldingReport>), ApiError> {
         let plan = Plan::of(node, identity).await?;
-        let (root, mut left_out) =
-            self.add_backup(LiveBackup::of(identity, plan.listing()).await?).await?;
+        let backup = LiveBackup::of(identity, plan.listing(), &self.stored, scratch).await?;
+        let (root, mut left_out) = self.add_backup(backup).await?;
         let (mut spaces, mut reports) = (BTreeMap::new(), Vec::new());
         for (mut report, replica) in plan.steps().await {
             let before = left_out;
             if let Some(space) = replica {
-                match LiveBackup::of(&space, None).await {
+                let backup = LiveBackup::of(&space, None, &self.stored, scratch).await;
+                match backup {
                     Ok(backup) => {
                         let (root, missing) = self.add_backup(backup).await?;
                         spaces.insert(report.id.clone(), root);
@@ -104,11 +107,12 @@ impl<'a> Uploader<'a> {
     }
 
     async fn add_set(&mut self, backup: &LiveBackup, manifest: Cid) -> Result<(), ApiError> {
-        for cid in backup.set(manifest).await? {
-            if !self.stored.contains(&cid) {
-                self.add(backup.block(cid).await?).await?;
+        let mut set = backup.set(manifest, &self.stored)?;
+        while let Some(blocks) = set.next_batch().await? {
+            for block in blocks {
+                self.add(block).await?;
             }
         }
-        Ok(())
+        self.add(set.manifest().clone()).await
     }
 }

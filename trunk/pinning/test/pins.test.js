@@ -53,6 +53,19 @@ async function addAndUpdate(pod, ...target) {
   return second;
 }
 
+/** Makes three backups, keeps two, and restores the older one by its date. */
+async function restoreByDate(t, pod, ...target) {
+  for (const day of [1, 2, 3]) {
+    await pod.run('data', 'set', 'plans/day', `text=day ${day}`);
+    await runPin(pod, 'add', 'spare', ...target, '--keep', '2');
+  }
+  const [empty, kit] = [await Pod.empty(t), ['--words-file', pod.words]];
+  const { backups } = await empty.run('pin', 'history', ...target, ...kit);
+  assert.equal(backups.length, 2);
+  await empty.run('pin', 'restore', ...target, ...kit, '--at', new Date(backups[1].created_ms).toISOString());
+  assert.match(await empty.output(['data', 'get', 'plans/day']), /day 2/);
+}
+
 /** Destroys the pod, and restores it from the words and the target alone. */
 async function loseAndRestore(t, lost, ...target) {
   const documents = await lost.output(['data', 'export']);
@@ -204,6 +217,7 @@ test('an S3 bucket restores, and its credentials stay private', { skip: lacks('m
   const changed = await pod.output(['pin', 'add', 'spare', 's3://rhizome/ana', '--every', '1h']);
   assert.ok(!(changed + (await pod.output(['status']))).includes(SECRET));
   assert.equal(statSync(join(pod.dir, 'pins.json')).mode & 0o077, 0);
+  await restoreByDate(t, pod, ...target);
   await loseAndRestore(t, pod, ...target);
 });
 
@@ -221,6 +235,7 @@ test('IPFS', { skip: lacks('ipfs') }, async (t) => {
     await kubo.call('pin/rm', { arg: root });
     await kubo.call('repo/gc');
     assert.ok((await runPin(pod, 'sync')).blocks_damaged > 0);
+    await restoreByDate(t, pod, `kubo:${kubo.api}`);
     await kubo.call('repo/gc');
     await loseAndRestore(t, pod, `kubo:${kubo.api}`);
   });
@@ -240,6 +255,7 @@ test('IPFS', { skip: lacks('ipfs') }, async (t) => {
     service.isFailing = false;
     const { root } = await runPin(pod, 'verify');
     assert.deepEqual([await provider.pins(), service.requests.size], [[root], 1]);
+    await restoreByDate(t, pod, ...target);
 
     await Promise.all([kubo.call('repo/gc'), provider.call('repo/gc')]);
     await loseAndRestore(t, pod, ...target);

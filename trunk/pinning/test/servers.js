@@ -76,8 +76,10 @@ export async function startPinningService(t, kubo, token) {
     if (request.method === 'GET') {
       const results = [...service.requests.values()]
         .filter(({ status }) => (query.get('status') ?? 'pinned').includes(status))
-        .filter(({ pin }) => query.get('match') === 'partial' && pin.name.includes(query.get('name')));
-      return [200, entry ?? { count: results.length, results }];
+        .filter(({ pin }) => query.get('match') === 'partial' && pin.name.includes(query.get('name')))
+        .filter(({ created }) => !query.has('before') || created < new Date(query.get('before')));
+      // Pages of one request, newest first.
+      return [200, entry ?? { count: results.length, results: results.slice(-1) }];
     }
     if (entry?.status === 'pinned') await kubo.call('pin/rm', { arg: entry.pin.cid });
     service.requests.delete(entry?.requestid);

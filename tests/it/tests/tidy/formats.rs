@@ -114,6 +114,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("lan-hint.md", "root/seal/fixtures/lan-hint-v2.bin"),
     ("local-api.md", "trunk/api/fixtures/v1.json"),
     ("order.md", "root/cluster/fixtures/chain-v1.bin"),
+    ("pins.md", "trunk/pinning/fixtures/pins-v2.json"),
     ("quarantine.md", "trunk/node/fixtures/quarantine-back-v1.cbor"),
     ("quarantine.md", "trunk/node/fixtures/quarantine-hidden-v1.cbor"),
     ("recovery-kit.md", "root/identity/fixtures/recovery-kit.v1.txt"),

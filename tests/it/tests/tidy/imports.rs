@@ -172,6 +172,7 @@ pub const TABLE: &[Row] = &[
             "root/pin",
             "root/net",
             "trunk/api",
+            "trunk/directory",
             "trunk/home",
             "trunk/node",
             "trunk/enroll",

@@ -2,7 +2,7 @@
 
 mod history;
 mod locate;
-mod time;
+pub(super) mod time;
 mod wait;
 
 use super::snapshot::absolute;

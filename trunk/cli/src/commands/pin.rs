@@ -1,5 +1,6 @@
 //! `rhizome pin`: incremental encrypted backups in a folder, an S3 bucket or IPFS.
 
+use super::folder::time;
 use super::recovery::{self, RestoreArgs, RestoreOptions};
 use super::snapshot::absolute;
 use crate::context::Context;
@@ -8,23 +9,25 @@ use crate::{format, prompt, render};
 use clap::{Args, Subcommand};
 use rhizome_api::backup::HoldingState;
 use rhizome_api::pin::{
-    PinAddRequest, PinEvent, PinExportRequest, PinListAnswer, PinLocation, PinRemoveRequest,
-    PinRunRequest,
+    PinAddRequest, PinEvent, PinExportRequest, PinHistoryRequest, PinListAnswer, PinLocation,
+    PinRemoveRequest, PinRunRequest,
 };
 use rhizome_api::{
-    ApiError, Empty, Exit, Method, PinAdd, PinExport, PinList, PinRemove, PinSync, PinVerify,
-    Problem, RecoveryRestore, Secret, word,
+    ApiError, Empty, Exit, IdentityList, Method, PinAdd, PinExport, PinHistory, PinList, PinRemove,
+    PinSync, PinVerify, Problem, RecoveryRestore, Secret, word,
 };
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Shown before the verbs.
 pub(crate) const EXAMPLES: &str = "Examples:
-  rhizome pin add disk /mnt/disk
+  rhizome pin add disk /mnt/disk --keep 30
   rhizome pin add offsite s3://backups --endpoint https://s3.example.org --credentials key.txt
   rhizome pin add nas kubo:http://127.0.0.1:5001 --every 6h
   rhizome pin verify
   rhizome pin restore /mnt/disk --retire laptop
+  rhizome pin history disk
+  rhizome --dir march pin restore /mnt/disk --at 2026-03-01
 ";
 
 /// The verbs of `pin`.
@@ -42,9 +45,21 @@ pub(crate) enum PinCommand {
         /// Time between runs, such as 6h or 7d [default: unchanged, or 1d].
         #[arg(long, value_name = "TIME", value_parser = format::read_span)]
         every: Option<Duration>,
+        /// Number of dated backups to keep; they share unchanged data [default: unchanged, or 1].
+        #[arg(long, value_name = "COUNT")]
+        keep: Option<u32>,
     },
     /// Show the pins and their last audits.
     List,
+    /// List the dated backups of a pin, or those at an address with the recovery kit.
+    #[command(mut_arg("file", |arg| arg.value_name("PIN").help("A pin's name, or an address")))]
+    History {
+        #[command(flatten)]
+        target: TargetArgs,
+        /// Read the recovery words from a file, or - for standard input [default: prompt].
+        #[arg(long, value_name = "FILE")]
+        words_file: Option<PathBuf>,
+    },
     /// Upload changes now, and audit a sample of the blocks.
     Sync {
         /// The pin [default: all].
@@ -59,7 +74,7 @@ pub(crate) enum PinCommand {
     Remove {
         /// The pin.
         name: String,
-        /// Also delete this device's backup from the target.
+        /// Also delete this device's backups from the target.
         #[arg(long)]
         delete: bool,
     },
@@ -72,6 +87,9 @@ pub(crate) enum PinCommand {
         /// The backup to download [default: the newest].
         #[arg(long, value_name = "CID")]
         root: Option<String>,
+        /// Download the last backup up to this day or time, such as 2026-03-01 or '3 days ago'.
+        #[arg(long, value_name = "TIME", conflicts_with = "root")]
+        at: Option<String>,
         /// Skip missing and corrupt blocks.
         #[arg(long)]
         incomplete: bool,
@@ -109,6 +127,9 @@ pub(crate) struct PinRestoreArgs {
     /// The backup to restore [default: the one with the newest data].
     #[arg(long, value_name = "CID")]
     root: Option<String>,
+    /// Restore the last backup up to this day or time, such as 2026-03-01; implies --offline.
+    #[arg(long, value_name = "TIME", conflicts_with = "root")]
+    at: Option<String>,
     #[command(flatten)]
     options: RestoreOptions,
 }
@@ -119,6 +140,7 @@ impl PinCommand {
         match self {
             Self::Add { .. } => PinAdd::NAME,
             Self::List => PinList::NAME,
+            Self::History { .. } => PinHistory::NAME,
             Self::Sync { .. } => PinSync::NAME,
             Self::Verify { .. } => PinVerify::NAME,
             Self::Remove { .. } => PinRemove::NAME,
@@ -153,11 +175,11 @@ impl TargetArgs {
 /// Runs the command.
 pub(super) async fn perform(command: PinCommand, context: &Context) -> Result<Exit, ApiError> {
     match command {
-        PinCommand::Add { name, target, kubo, every } => {
+        PinCommand::Add { name, target, kubo, every, keep } => {
             let interval_ms = every.map(|every| every.as_millis().try_into().unwrap_or(u64::MAX));
             let location = target.location(kubo).await?;
-            let exit =
-                run::<PinAdd>(&PinAddRequest { name, location, interval_ms }, context).await?;
+            let exit = run::<PinAdd>(&PinAddRequest { name, location, interval_ms, keep }, context)
+                .await?;
             let step = ("rhizome pin list", "show the pins and their audits");
             let why = "write down the kit; a restore needs it";
             recovery::next_steps_and_kit(context, step, why).await;
@@ -169,20 +191,22 @@ pub(super) async fn perform(command: PinCommand, context: &Context) -> Result<Ex
             }
             Ok(Exit::Ok)
         }
+        PinCommand::History { target, words_file } => history(target, words_file, context).await,
         PinCommand::Sync { name } => run::<PinSync>(&PinRunRequest { name }, context).await,
         PinCommand::Verify { name } => run::<PinVerify>(&PinRunRequest { name }, context).await,
         PinCommand::Remove { name, delete } => {
             if delete {
-                let question = format!("Delete this device's backup from {}?", word(&name));
+                let question = format!("Delete all of this device's backups from {}?", word(&name));
                 prompt::confirm(context, &question).await?;
             }
             let render = if delete { render::pin::deleted } else { render::pin::removed };
             context.answer::<PinRemove>(&PinRemoveRequest { name, delete }, render).await?;
             Ok(Exit::Ok)
         }
-        PinCommand::Export { name, to, root, incomplete } => {
-            let (name, to) = (Some(name), absolute(&to)?);
-            let request = PinExportRequest { name, root, to, incomplete, ..Default::default() };
+        PinCommand::Export { name, to, root, at, incomplete } => {
+            let (name, to, at_ms) = (Some(name), absolute(&to)?, parse_time(at, context)?);
+            let request =
+                PinExportRequest { name, root, at_ms, to, incomplete, ..Default::default() };
             let answer = call::<PinExport>(&request, context).await?;
             if !context.json {
                 context.print(&render::pin::exported(&answer, &context.data));
@@ -201,16 +225,70 @@ async fn run<M: Method<Event = PinEvent, Answer = PinListAnswer>>(
     if !context.json {
         pins.iter().for_each(|pin| context.print(&render::pin::ran(pin, &context.data)));
     }
+    if pins.iter().any(|pin| pin.unsaved) {
+        context.warn("the pod's disk is full; pin settings are saved only once it has free space");
+    }
     if pins.iter().any(|pin| pin.failure.is_some()) {
         return Ok(Exit::Error);
     }
-    let is_complete = pins.iter().flat_map(|pin| &pin.last).all(|run| run.left_out == 0);
+    let mut runs = pins.iter().flat_map(|pin| &pin.last);
+    let is_complete = runs.all(|run| run.left_out == 0 && run.backups_damaged.is_empty());
     Ok(if is_complete { Exit::Ok } else { Exit::Partial })
+}
+
+async fn history(
+    target: TargetArgs,
+    words_file: Option<PathBuf>,
+    context: &Context,
+) -> Result<Exit, ApiError> {
+    let is_name = target.address.chars().all(|one| one.is_ascii_alphanumeric() || one == '-');
+    let mut request = PinHistoryRequest::default();
+    if is_name && words_file.is_none() {
+        request.name = Some(target.address);
+    } else {
+        request.location = Some(target.location(None).await?);
+        let (file, flag) = (words_file.as_deref(), "--words-file FILE");
+        request.words = Some(prompt::secret(context, file, prompt::KIT_QUESTION, flag).await?);
+    }
+    if context.answer::<PinHistory>(&request, render::pin::history).await?.backups.is_empty() {
+        context.say("The target has no backups of this identity.");
+    }
+    Ok(Exit::Ok)
+}
+
+fn parse_time(at: Option<String>, context: &Context) -> Result<Option<u64>, ApiError> {
+    at.map(|text| time::parse_inclusive(&text, context.data.now_ms)).transpose()
+}
+
+/// Keeps later changes out: those in the pod, and those of devices on the local network.
+async fn isolate_pod(context: &Context) -> Result<(), ApiError> {
+    let is_new = match std::fs::read_dir(&context.dir) {
+        Ok(mut entries) => entries.next().is_none(),
+        Err(error) => error.kind() == std::io::ErrorKind::NotFound,
+    };
+    if is_new {
+        crate::config::edit::store(&context.dir, "lan", Some("false"))?;
+        context.say("LAN discovery is off for this pod, so it receives no later changes.");
+        context.say("To turn it on: rhizome config unset lan, with the same --dir");
+        return Ok(());
+    }
+    if context.client().await?.call::<IdentityList>(&Empty {}).await?.0.identities.is_empty() {
+        context.warn("unless this pod runs with --no-lan, nearby devices can send later changes");
+        return Ok(());
+    }
+    let message = "cannot restore an earlier date into a pod that has an identity";
+    Err(ApiError::new(Problem::EXISTS, message).hint("repeat the command with --dir NEW"))
 }
 
 /// Downloads the backup into the pod's folder, and restores it like any backup file.
 async fn restore(args: PinRestoreArgs, context: &Context) -> Result<Exit, ApiError> {
-    let PinRestoreArgs { target, root, options } = args;
+    let PinRestoreArgs { target, root, at, mut options } = args;
+    let at_ms = parse_time(at, context)?;
+    // A cloud peer would add every later change.
+    options.offline |= at_ms.is_some();
+    if at_ms.is_some() && !options.dry_run {
+        isolate_pod(context).await?;
+    }
     let (location, words) = (target.location(None).await?, options.words(context).await?);
     // Starting the pod creates its folder.
     context.client().await?;
@@ -222,6 +300,8 @@ async fn restore(args: PinRestoreArgs, context: &Context) -> Result<Exit, ApiErr
         location: Some(location),
         words: Some(words.clone()),
         root,
+        at_ms,
+        skip_pieces: true,
         to: absolute(&file)?,
         incomplete: options.incomplete,
     };

@@ -82,7 +82,7 @@ pub(crate) struct RestoreArgs {
 pub(crate) struct RestoreOptions {
     /// Use only the file; do not contact the cloud peers listed in it, now or later.
     #[arg(long, requires = "file")]
-    offline: bool,
+    pub(super) offline: bool,
     /// Allow a partial restore from a damaged backup, or from a removed or full cloud peer.
     #[arg(long)]
     pub(super) incomplete: bool,

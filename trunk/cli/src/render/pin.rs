@@ -1,10 +1,12 @@
 //! Pins, their audits and their exports.
 
-use crate::format::{ago, bytes, count, counted, span};
+use crate::format::{ago, bytes, count, counted, moment, span};
 use crate::look::{Look, Tone, clean_line};
 use crate::render::done;
 use crate::table::Table;
-use rhizome_api::pin::{PinExportAnswer, PinListAnswer, PinRun, PinStatus, PinnedBackup};
+use rhizome_api::pin::{
+    PinExportAnswer, PinHistoryAnswer, PinListAnswer, PinRun, PinStatus, PinnedBackup,
+};
 
 /// One pin in the response to `pin add`, `pin sync` and `pin verify`.
 pub(crate) fn ran(pin: &PinStatus, look: &Look) -> String {
@@ -21,7 +23,14 @@ pub(crate) fn ran(pin: &PinStatus, look: &Look) -> String {
     };
     if run.blocks_damaged > 0 {
         let blocks = counted(run.blocks_damaged, "block was", "blocks were");
-        out += &format!("  At least {blocks} missing or corrupt. The backup is repaired.\n");
+        out += &format!("  At least {blocks} missing or corrupt. The newest backup is intact.\n");
+    }
+    if let damaged @ 1.. = run.backups_damaged.len() as u64 {
+        let backups = counted(damaged, "earlier backup", "earlier backups");
+        out += &format!("  {backups} cannot be repaired: rhizome pin history {name}\n");
+    }
+    if let Some(keep) = pin.keep {
+        out += &format!("  It has {} of up to {keep} dated backups.\n", run.backups);
     }
     if run.left_out > 0 {
         let items = counted(run.left_out, "attachment or space is", "attachments or spaces are");
@@ -45,6 +54,24 @@ pub(crate) fn list(answer: &PinListAnswer, look: &Look) -> String {
     table.text(look)
 }
 
+/// The response to `pin history`. Times are rounded up, so that `--at` selects the same backup.
+pub(crate) fn history(answer: &PinHistoryAnswer, look: &Look) -> String {
+    if answer.backups.is_empty() {
+        return String::new();
+    }
+    let mut table = Table::new(&["created", "device", "state", "root"]);
+    for backup in &answer.backups {
+        let created = backup.created_ms.map(|ms| moment(ms.saturating_add(999) / 1000 * 1000));
+        let state = match (backup.damaged, backup.left_out) {
+            (true, _) => "damaged",
+            (false, 1..) => "incomplete",
+            (false, 0) => "complete",
+        };
+        table.row(&[created.as_deref().unwrap_or_default(), &backup.device, state, &backup.root]);
+    }
+    table.text(look)
+}
+
 /// A pin's line in `status`.
 pub(super) fn summary(pin: &PinStatus, now_ms: u64) -> String {
     let audit = |run: &PinRun| format!(" · audited {}, {}", ago(now_ms, run.at_ms), audited(run));
@@ -57,6 +84,7 @@ const fn state(pin: &PinStatus) -> &'static str {
         (Some(_), _) => "failed",
         (None, None) => "uploading",
         (None, Some(PinRun { left_out: 1.., .. })) => "incomplete",
+        (None, Some(run)) if !run.backups_damaged.is_empty() => "damaged",
         (None, Some(PinRun { blocks_damaged: 1.., .. })) => "repaired",
         (None, Some(_)) => "ok",
     }
@@ -68,12 +96,12 @@ fn audited(run: &PinRun) -> String {
 
 /// The response to `pin remove`.
 pub(crate) fn removed(_: &PinListAnswer, look: &Look) -> String {
-    done("Removed the pin. Its backup stays at the target.", look)
+    done("Removed the pin. Its backups stay at the target.", look)
 }
 
 /// The response to `pin remove --delete`.
 pub(crate) fn deleted(_: &PinListAnswer, look: &Look) -> String {
-    done("Removed the pin and deleted this device's backup from the target.", look)
+    done("Removed the pin and deleted this device's backups from the target.", look)
 }
 
 /// The response to `pin export`.

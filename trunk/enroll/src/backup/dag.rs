@@ -11,8 +11,11 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// Links per page: 328 KiB. A root of 1 MiB then reaches 200 million blocks.
+/// The most links per page: 328 KiB.
 const PAGE_LINKS: usize = 8192;
+
+/// The mean links per page of a longer list. A root of 1 MiB then reaches 25 million links.
+const PAGE_LINKS_MEAN: u16 = 1024;
 
 /// Bounds the memory that one run can claim. A valid run fits a 4 MiB frame.
 const RUN_CHUNKS_MAX: usize = 8;
@@ -127,8 +130,14 @@ impl Builder {
         self.add(Codec::DagCbor, encode(value).expect("links have a DAG-CBOR form"))
     }
 
+    /// Page boundaries depend on the links, so an insertion leaves the other pages unchanged.
     fn pages(&mut self, links: &[Cid]) -> Vec<Cid> {
-        links.chunks(PAGE_LINKS).map(|page| self.node(&page)).collect()
+        let is_boundary = |cid: &Cid| {
+            let hash = u16::from_be_bytes([cid.digest()[30], cid.digest()[31]]);
+            links.len() > usize::from(PAGE_LINKS_MEAN) && hash.is_multiple_of(PAGE_LINKS_MEAN)
+        };
+        let pages = links.split_inclusive(is_boundary).flat_map(|part| part.chunks(PAGE_LINKS));
+        pages.map(|page| self.node(&page)).collect()
     }
 
     /// Splits evenly: a last chunk of a few bytes could equal that of another run.
@@ -200,6 +209,14 @@ mod tests {
         let blocks = contents.to_blocks();
         assert!(blocks.iter().all(|block| block.bytes.len() <= BLOCK_BYTES_MAX));
         assert!(read(&blocks).unwrap() == contents);
+    }
+
+    #[test]
+    fn a_new_attachment_changes_one_page_and_the_root() {
+        let mut contents = Contents { records: Vec::new(), ..contents(20_000) };
+        let before: BTreeSet<Cid> = contents.to_blocks().iter().map(|it| it.cid).collect();
+        contents.attachments.insert(5, Cid::of(Codec::DagCbor, b"new"));
+        assert_eq!(contents.to_blocks().iter().filter(|it| !before.contains(&it.cid)).count(), 2);
     }
 
     #[test]

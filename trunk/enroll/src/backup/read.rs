@@ -260,7 +260,9 @@ impl Backup {
             match self.section(at, end) {
                 Ok(found) => {
                     let place = (at + found.start as u64, found.range().len());
-                    self.places.entry(found.cid).or_default().push(place);
+                    let places = self.places.entry(found.cid).or_default();
+                    places.reserve_exact(1);
+                    places.push(place);
                     if found.cid.codec() == Codec::DagCbor {
                         seen.named.push(found.cid);
                     }

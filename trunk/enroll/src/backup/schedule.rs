@@ -147,7 +147,8 @@ async fn run_locked(
         let message = api_error::with_causes(error);
         schedule.failure = Some(BackupFailure { at_ms: clock::now_ms(), message });
     }
-    store(node, identity, Some(schedule))?;
+    let record = |stored: &mut Stored| stored.schedules.insert(identity.id().to_string(), schedule);
+    block_in_place(|| node.state::<Scheduler>().file.change_or_defer(record))?;
     written
 }
 
@@ -210,6 +211,10 @@ async fn run_when_due(node: Node, identity: Weak<Identity>) {
     let mut pause = STARTUP_DELAY;
     loop {
         tokio::time::sleep(std::mem::replace(&mut pause, POLL_INTERVAL)).await;
+        let file = &node.state::<Scheduler>().file;
+        if file.is_unsaved() {
+            block_in_place(|| file.save_deferred());
+        }
         let _running = node.state::<Scheduler>().running.lock().await;
         let Some(identity) = identity.upgrade().filter(|it| !it.handle.is_closed()) else { return };
         if let Ok(Some(schedule)) = of(&node, &identity)

@@ -106,10 +106,10 @@ impl<'a> Writer<'a> {
 
     /// Writes a manifest and its blocks.
     async fn put_set(&mut self, manifest: Cid) -> Result<(), ApiError> {
-        // The set lists it last, but it precedes its blocks in the file.
-        for cid in [manifest].into_iter().chain(self.backup.set(manifest).await?) {
-            let block = self.backup.block(cid).await?;
-            self.put(&cid, &block.bytes)?;
+        let mut set = self.backup.set(manifest, &self.written)?;
+        self.put(&manifest, &set.manifest().bytes)?;
+        while let Some(blocks) = set.next_batch().await? {
+            blocks.iter().try_for_each(|block| self.put(&block.cid, &block.bytes))?;
         }
         Ok(())
     }

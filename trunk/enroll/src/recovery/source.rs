@@ -8,7 +8,7 @@ use rhizome_api::recovery::RestoreEvent;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid, Codec, peek_kind};
 use rhizome_cluster::Certificate;
-use rhizome_engine::{BLOCKS_AT_ONCE, Checkpoint};
+use rhizome_engine::Checkpoint;
 use rhizome_identity::{ControlLog, ControlRecord, RecoveryKit};
 use rhizome_net::{ConnectError, FrameReceiver, FrameSender, Link};
 use rhizome_node::identity::Identity;
@@ -28,12 +28,18 @@ const UNREACHABLE_HINT: &str = "check that firewalls allow UDP, or use the host'
 /// For how long nothing of an answer may come. All of it may take a slow line minutes.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
 
+/// Attachment blocks that are read at once: up to 8 MiB.
+const READ_BLOCKS: usize = 8;
+
+/// Attachment blocks are stored, with one sync, when they reach this size.
+const STORE_BYTES: usize = 4 << 20;
+
 /// Where an encrypted copy of an identity is: at a cloud peer, in a file, or a part in either.
 pub(super) struct Source {
     host: Option<Conversation>,
     file: Option<Backup>,
-    /// The lists of what documents refer to that the file has, and how they stand there.
-    attachments: Vec<(Block, Manifest)>,
+    /// The manifests of the file's attachments.
+    attachments: Vec<Cid>,
     /// Whether to skip unreadable blocks of a checkpoint, with their documents.
     pub skips_damage: bool,
 }
@@ -65,9 +71,10 @@ impl Source {
     ) -> Result<(Self, Found), ApiError> {
         let mut backup = Backup::open(path, incomplete)?;
         let (mut records, mut manifests, mut proofs) = (Vec::new(), Vec::new(), Vec::new());
-        let mut sealed = None;
+        let (mut sealed, mut attachments) = (None, Vec::new());
         for block in std::mem::take(&mut backup.records) {
             match peek_kind(&block.bytes) {
+                Some("manifest") if is_attachment(&block) => attachments.push(block.cid),
                 Some("manifest") => manifests.push((block.cid, ByteBuf::from(block.bytes))),
                 Some("certificate") => proofs.extend(Certificate::read(&block.bytes)),
                 Some("hosts") => sealed = Some(block.bytes),
@@ -92,18 +99,12 @@ impl Source {
         found.unconfirmed = std::mem::take(&mut backup.unconfirmed);
         let keys = kit_keys(kit, &found.control);
         let hosts = sealed.map(|bytes| hosts::open(&keys, &bytes)).unwrap_or_default();
-        let lists = found.manifests.iter().filter_map(|(cid, bytes)| {
-            let list = Manifest::read(bytes).ok()?;
-            Some((Block { cid: *cid, bytes: bytes.to_vec() }, list))
-        });
-        let is_attachment = |(_, list): &(_, Manifest)| list.purpose == PinPurpose::Attachment;
-        let attachments = lists.filter(is_attachment).collect();
         let source = Self::of_file(backup, attachments);
         Ok((source, Found { proofs, hosts, ..found }))
     }
 
     /// Reads the blocks of a backup whose records the caller has parsed.
-    pub const fn of_file(file: Backup, attachments: Vec<(Block, Manifest)>) -> Self {
+    pub const fn of_file(file: Backup, attachments: Vec<Cid>) -> Self {
         Self { host: None, file: Some(file), attachments, skips_damage: false }
     }
 
@@ -198,22 +199,17 @@ impl Source {
         }
     }
 
-    /// Reads what documents refer to out of the file, and has `target` keep what is whole; returns
-    /// the blocks of that. Hosts send it as they do to every device.
+    /// Reads what documents refer to out of the file, and has `target` keep what is whole. Without
+    /// a target, returns the blocks of that. Hosts send it as they do to every device.
     pub async fn read_attachments(
         &mut self,
         target: Option<&Identity>,
     ) -> Result<BTreeSet<Cid>, ApiError> {
         let mut whole = BTreeSet::new();
-        for (block, list) in std::mem::take(&mut self.attachments) {
-            let cid = block.cid;
-            match self.read_set(target, &list).await {
-                Ok(true) => {
-                    if let Some(identity) = target {
-                        identity.handle.keep(vec![block]).await?;
-                    }
-                    whole.extend(list.blocks);
-                }
+        for cid in std::mem::take(&mut self.attachments) {
+            match self.read_set(target, cid).await {
+                Ok(Some(blocks)) if target.is_none() => whole.extend(blocks),
+                Ok(Some(_)) => {}
                 Err(error) if error.id != Problem::DAMAGED.id => return Err(error),
                 read => {
                     let error = read.err().map(|error| error.message);
@@ -229,23 +225,38 @@ impl Source {
         self.file.iter_mut().for_each(Backup::read_spares);
     }
 
-    /// Reads the blocks of a set; `false`: some are not in the copy.
+    /// Reads a set, and stores its manifest last. Returns its blocks, unless the copy lacks one.
     async fn read_set(
         &mut self,
         target: Option<&Identity>,
-        list: &Manifest,
-    ) -> Result<bool, ApiError> {
-        for cids in list.blocks.chunks(BLOCKS_AT_ONCE) {
+        manifest: Cid,
+    ) -> Result<Option<Vec<Cid>>, ApiError> {
+        let Some(manifest) = self.blocks(vec![manifest]).await?.pop() else { return Ok(None) };
+        let Ok(list) = Manifest::read(&manifest.bytes) else { return Ok(None) };
+        let (mut batch, mut bytes) = (Vec::new(), 0);
+        let mut chunks = list.blocks.chunks(READ_BLOCKS);
+        while let Some(cids) = chunks.next() {
             let blocks = self.blocks(cids.to_vec()).await?;
             if blocks.len() < cids.len() {
-                return Ok(false);
+                return Ok(None);
             }
-            if let Some(identity) = target {
-                identity.handle.keep(blocks).await?;
+            let Some(identity) = target else { continue };
+            bytes += blocks.iter().map(|block| block.bytes.len()).sum::<usize>();
+            batch.extend(blocks);
+            if bytes >= STORE_BYTES || chunks.len() == 0 {
+                identity.handle.keep(std::mem::take(&mut batch)).await?;
+                bytes = 0;
             }
         }
-        Ok(true)
+        if let Some(identity) = target {
+            identity.handle.keep(vec![manifest]).await?;
+        }
+        Ok(Some(list.blocks))
     }
+}
+
+pub(super) fn is_attachment(manifest: &Block) -> bool {
+    Manifest::of_row(&manifest.bytes).is_some_and(|it| it.purpose == PinPurpose::Attachment)
 }
 
 /// Even a partial restore needs the control records that the checkpoint builds on.

@@ -3,7 +3,7 @@
 use super::checkpoint::{Came, read_documents, read_manifest_tree};
 use super::folder::has_more;
 use super::restore::{enter, take};
-use super::source::{Source, require_control};
+use super::source::{Source, is_attachment, require_control};
 use super::{deletions, replay_control};
 use crate::backup::{Backup, mark_absent, unconfirmed};
 use rhizome_api::backup::{HoldingReport, HoldingState};
@@ -15,7 +15,7 @@ use rhizome_engine::Checkpoint;
 use rhizome_identity::{ControlLog, DeviceKeys, Genesis, IdentityId, SpaceRule};
 use rhizome_log::Run;
 use rhizome_node::Identity;
-use rhizome_replica::{Base, Manifest, PinPurpose, ReplicaKeys};
+use rhizome_replica::{Base, Manifest, ReplicaKeys};
 use serde_bytes::ByteBuf;
 use std::path::Path;
 use tokio::task::block_in_place;
@@ -56,13 +56,11 @@ impl SpaceBackup {
         let (key, keys) = best_key(&control, &keys_of(control.state().identity())?)?;
         let (block, manifest, checkpoint) = file.checkpoint(&keys)?;
         require_control(&file, &control, &checkpoint)?;
-        let attachments = file
-            .of_kind("manifest")
-            .filter_map(|block| Some((block.clone(), Manifest::read(&block.bytes).ok()?)))
-            .filter(|(_, manifest)| manifest.purpose == PinPurpose::Attachment)
-            .collect();
+        let attachments =
+            file.of_kind("manifest").filter(|it| is_attachment(it)).map(|it| it.cid).collect();
         let proof = file.of_kind("certificate").find_map(|it| Certificate::read(&it.bytes).ok());
         let runs = std::mem::take(&mut file.unconfirmed);
+        file.records = Vec::new();
         let mut source = Source::of_file(file, attachments);
         source.skips_damage = incomplete;
         let manifest = (block, manifest);

@@ -1,22 +1,16 @@
-//! A folder or an S3 bucket, with one object per block. The layout is in `docs/format/pins.md`.
+//! An S3 bucket, with one object per block. The layout is in `docs/format/pins.md`.
 
-use super::{Committed, Namespace, REQUESTS_MAX, Target, invalid, unavailable};
+use super::{Committed, Namespace, REQUESTS_MAX, TOP, Target, invalid, unavailable};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use rhizome_api::pin::PinLocation;
 use rhizome_api::{ApiError, Problem, Secret};
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid};
 use rhizome_bucket::S3Config;
-use rhizome_bucket::object_store::local::LocalFileSystem;
 use rhizome_bucket::object_store::path::Path as Key;
 use rhizome_bucket::object_store::{Error, ObjectStore, ObjectStoreExt};
 use rhizome_net::http::root_cause;
 use std::collections::BTreeSet;
-use std::io::ErrorKind;
-use std::path::Path;
 use std::sync::Arc;
-
-/// The top folder. Only `pin add` creates it, so an empty mount point is never filled.
-const TOP: &str = "rhizome-pins";
 
 pub(super) struct Objects {
     store: Arc<dyn ObjectStore>,
@@ -24,32 +18,7 @@ pub(super) struct Objects {
     namespace: Namespace,
 }
 
-/// Creates the folder but not its parents, which may be the mount point of an unplugged disk.
-pub(crate) fn create_folder(folder: &Path, pod: &Path) -> Result<(), ApiError> {
-    let existing = folder.ancestors().find_map(|path| path.canonicalize().ok());
-    if existing.zip(pod.canonicalize().ok()).is_some_and(|(it, pod)| it.starts_with(pod)) {
-        return Err(invalid("the folder is inside the pod's folder"));
-    }
-    [folder, &folder.join(TOP)].into_iter().try_for_each(|path| match std::fs::create_dir(path) {
-        Err(error) if error.kind() != ErrorKind::AlreadyExists => {
-            Err(unavailable(format!("cannot create {}", path.display()), error.to_string()))
-        }
-        _ => Ok(()),
-    })
-}
-
 impl Objects {
-    pub fn folder(folder: &Path, namespace: Namespace) -> Result<Self, ApiError> {
-        let address = folder.display().to_string();
-        let failed = |cause| unavailable(format!("cannot access {address}"), cause);
-        if !folder.join(TOP).is_dir() {
-            return Err(failed(format!("it has no {TOP} folder; is the disk connected?")));
-        }
-        let store =
-            LocalFileSystem::new_with_prefix(folder).map_err(|it| failed(it.to_string()))?;
-        Ok(Self { store: Arc::new(store.with_fsync(true)), address, namespace })
-    }
-
     pub fn bucket(location: &PinLocation, namespace: Namespace) -> Result<Self, ApiError> {
         let PinLocation { address, endpoint, region, credentials, .. } = location.clone();
         if address.contains(['@', '?']) {
@@ -75,11 +44,11 @@ impl Objects {
     }
 
     fn root_key(&self, root: Cid) -> Key {
-        self.key(&format!("roots/{}-{root}", self.namespace.device))
+        self.key(&self.namespace.root_path(root))
     }
 
     fn block_key(&self, cid: Cid) -> Key {
-        self.key(&format!("{}/{:02x}/{cid}", self.namespace.device, cid.digest()[0]))
+        self.key(&self.namespace.block_path(cid))
     }
 
     async fn write(&self, key: Key, bytes: Vec<u8>) -> Result<(), ApiError> {
@@ -124,11 +93,7 @@ impl Target for Objects {
             Ok(_) | Err(Error::NotFound { .. }) => return Ok(None),
             Err(error) => Err(error),
         };
-        match bytes {
-            Ok(bytes) => Ok(Some(bytes.into())),
-            Err(error) if is_bad_sector(&error) => Ok(None),
-            Err(error) => Err(self.failed(&error)),
-        }
+        bytes.map(|bytes| Some(bytes.into())).map_err(|error| self.failed(&error))
     }
 
     async fn put(&self, blocks: Vec<Block>) -> Result<(), ApiError> {
@@ -148,11 +113,4 @@ impl Target for Objects {
         let stored = self.list().await?.unwrap_or_default();
         self.delete(stored.difference(live).map(|cid| self.block_key(*cid)).collect()).await
     }
-}
-
-/// An unreadable block counts as corrupt, so that it is rewritten instead of failing every run.
-fn is_bad_sector(error: &Error) -> bool {
-    /// `ERROR_CRC`, or `EIO`.
-    const CODE: i32 = if cfg!(windows) { 23 } else { 5 };
-    root_cause(error).downcast_ref().and_then(std::io::Error::raw_os_error) == Some(CODE)
 }

@@ -25,6 +25,12 @@ const POLL_INTERVAL_MAX: Duration = Duration::from_secs(30);
 /// The API's limit for origins and delegates.
 const ADDRESSES_MAX: usize = 20;
 
+/// A page of this many requests stays below the size limit of a response.
+const PAGE_REQUESTS: &str = "200";
+
+/// Bounds the memory that a provider can claim.
+const LISTED_MAX: usize = 20_000;
+
 pub(super) struct Service {
     api: Server,
     kubo: Option<Kubo>,
@@ -34,6 +40,9 @@ pub(super) struct Service {
 
 #[derive(Deserialize)]
 struct PinResults {
+    /// Includes those on later pages.
+    #[serde(default)]
+    count: usize,
     results: Option<Vec<PinRequest>>,
 }
 
@@ -41,6 +50,7 @@ struct PinResults {
 struct PinRequest {
     requestid: String,
     status: String,
+    created: Option<String>,
     pin: Value,
     delegates: Option<Vec<String>>,
     #[serde(default)]
@@ -65,13 +75,29 @@ impl Service {
         self.gateway.as_ref().ok_or_else(|| invalid("a pinning service needs --gateway URL"))
     }
 
+    /// Reads all pages. The API lists the newest requests first.
+    async fn search(&self, name: &str) -> Result<Vec<PinRequest>, ApiError> {
+        let status = ("status", "queued,pinning,pinned,failed");
+        let query = [status, ("name", name), ("match", "partial"), ("limit", PAGE_REQUESTS)];
+        let (mut all, mut ids) = (Vec::<PinRequest>::new(), BTreeSet::new());
+        while all.len() < LISTED_MAX {
+            let before = [("before", all.last().and_then(|last| last.created.clone()))];
+            let list = self.api.request(Method::GET, ["pins"]).query(&query).query(&before);
+            let PinResults { count, results } = self.api.json(list).await?;
+            let (page, known) = (results.unwrap_or_default(), all.len());
+            let is_last = page.len() >= count;
+            all.extend(page.into_iter().filter(|it| ids.insert(it.requestid.clone())));
+            if is_last || all.len() == known {
+                return Ok(all);
+            }
+        }
+        Err(unavailable("cannot list the pinning service's backups", "it has too many"))
+    }
+
     /// The owner's requests. They are filtered again here, in case the provider ignores a filter.
     async fn requests(&self) -> Result<Vec<(Committed, PinRequest)>, ApiError> {
         let prefix = self.namespace.pin_prefix();
-        let status = ("status", "queued,pinning,pinned,failed");
-        let query = [status, ("name", &prefix), ("match", "partial"), ("limit", "1000")];
-        let list = self.api.request(Method::GET, ["pins"]).query(&query);
-        let PinResults { results } = self.api.json(list).await?;
+        let results = self.search(&prefix).await?;
         // A remote provider must not direct requests to plain services on the user's network.
         let is_allowed = |url: &&str| url.starts_with("https://") || self.api.is_loopback();
         let parse = |request: PinRequest| {
@@ -81,7 +107,7 @@ impl Service {
             let backup = Committed { gateway, ..Committed::parse(device, pin["cid"].as_str()?)? };
             Some((backup, request))
         };
-        Ok(results.into_iter().flatten().filter_map(parse).collect())
+        Ok(results.into_iter().filter_map(parse).collect())
     }
 
     async fn await_pinned(&self, mut request: PinRequest) -> Result<(), ApiError> {

@@ -1,4 +1,4 @@
-//! Parses the times that `folder restore --at` accepts.
+//! Parses the times that `--at` accepts.
 
 use crate::format::read_span;
 use jiff::Timestamp;
@@ -15,6 +15,17 @@ const DAY_MS: u64 = 86_400_000;
 pub(super) fn parse(text: &str, now_ms: u64) -> Result<u64, ApiError> {
     parse_in(text, now_ms, local_zone().as_ref())
         .map_err(|reason| ApiError::new(Problem::USAGE, format!("invalid time `{text}`: {reason}")))
+}
+
+/// Like [`parse`], but a day without a time means its end, so that it includes that day's backups.
+pub(crate) fn parse_inclusive(text: &str, now_ms: u64) -> Result<u64, ApiError> {
+    let start_ms = parse(text, now_ms)?;
+    Ok(local_zone().and_then(|zone| end_of_day(text, now_ms, &zone)).unwrap_or(start_ms))
+}
+
+fn end_of_day(text: &str, now_ms: u64, zone: &TimeZone) -> Option<u64> {
+    let day = Some(text.trim()).filter(|day| day.len() <= "YYYY-MM-DD".len())?;
+    local(&format!("{day} 23:59:59.999"), now_ms, zone)?.as_millisecond().try_into().ok()
 }
 
 fn parse_in(text: &str, now_ms: u64, zone: Option<&TimeZone>) -> Result<u64, &'static str> {
@@ -119,6 +130,17 @@ mod tests {
             assert_eq!(in_berlin(text).as_deref(), Ok(expected), "{text}");
         }
         assert_eq!(parse_in("2026-03-01T14:02:09.123Z", NOW_MS, None), Ok(NOW_MS - 877));
+    }
+
+    #[test]
+    fn only_a_day_without_a_time_has_an_end() {
+        let end = |text| end_of_day(text, NOW_MS, &TimeZone::UTC).map(|ms| moment(ms + 1));
+        for day in ["yesterday", "2026-02-28"] {
+            assert_eq!(end(day).as_deref(), Some("2026-03-01T00:00:00Z"));
+        }
+        for time in ["2h", "9:30", "today 9:30", "2026-02-01T14:30:00Z"] {
+            assert_eq!(end(time), None, "{time}");
+        }
     }
 
     #[test]

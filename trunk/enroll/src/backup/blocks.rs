@@ -1,0 +1,119 @@
+//! Reads the blocks of a set in bounded batches, and hashes each once.
+
+use super::dag::damaged;
+use super::sets;
+use super::spool::Spool;
+use rhizome_api::{ApiError, Problem};
+use rhizome_block::{Block, Cid};
+use rhizome_log::Overlay;
+use rhizome_node::identity::pins::blocks_of;
+use rhizome_node::{Identity, api_error};
+use rhizome_replica::{Access, Manifest, read_block};
+use std::sync::Arc;
+use tokio::task::{block_in_place, spawn_blocking};
+
+/// Blocks per batch: up to 16 MiB.
+const BATCH_BLOCKS: usize = 16;
+
+/// The threads that read and hash one batch.
+const THREADS: usize = 4;
+
+/// The unread blocks of a checkpoint or an attachment.
+pub struct SetReader {
+    identity: Arc<Identity>,
+    spool: Arc<Spool>,
+    manifest: Block,
+    is_file_set: bool,
+    unread: std::vec::IntoIter<Cid>,
+}
+
+impl SetReader {
+    pub(super) fn open(
+        identity: Arc<Identity>,
+        spool: Arc<Spool>,
+        cid: Cid,
+        is_copied: impl Fn(&Cid) -> bool,
+    ) -> Result<Self, ApiError> {
+        let index = identity.handle.index();
+        let (bytes, is_spooled) = match spooled(&spool, &cid)? {
+            Some(bytes) => (bytes, true),
+            None => (sets::manifest(index, cid)?.ok_or_else(|| absent(cid))?, false),
+        };
+        let manifest = Manifest::of_row(&bytes).ok_or_else(|| absent(cid))?;
+        let mut unread = match is_spooled {
+            true => manifest.list_with(&mut |node| spooled(&spool, node))?.blocks,
+            false => blocks_of(index, &manifest)?,
+        };
+        unread.retain(|cid| !is_copied(cid));
+        let (is_file_set, unread) = (manifest.is_file_set(), unread.into_iter());
+        Ok(Self { identity, spool, manifest: Block { cid, bytes }, is_file_set, unread })
+    }
+
+    /// The set's manifest, which is in no batch.
+    #[must_use]
+    pub const fn manifest(&self) -> &Block {
+        &self.manifest
+    }
+
+    /// The next verified blocks. File contents that this device lacks come from a peer.
+    ///
+    /// # Errors
+    ///
+    /// Fails with [`Problem::DAMAGED`] if no intact copy of a block is available.
+    pub async fn next_batch(&mut self) -> Result<Option<Vec<Block>>, ApiError> {
+        let cids: Vec<Cid> = self.unread.by_ref().take(BATCH_BLOCKS).collect();
+        if cids.is_empty() {
+            return Ok(None);
+        }
+        let spawn = |cids: &[Cid]| {
+            let (identity, cids) = (Arc::clone(&self.identity), cids.to_vec());
+            spawn_blocking(move || read_stored(&identity, cids))
+        };
+        let tasks: Vec<_> = cids.chunks(cids.len().div_ceil(THREADS)).map(spawn).collect();
+        let (mut blocks, mut remote) = (Vec::new(), Vec::new());
+        for task in tasks {
+            for (cid, bytes) in task.await.map_err(|error| api_error::internal(&error))? {
+                match if bytes.is_some() { bytes } else { self.read_again(cid).await? } {
+                    Some(bytes) => blocks.push(Block { cid, bytes }),
+                    None if self.is_file_set => remote.push(cid),
+                    None => return Err(absent(cid)),
+                }
+            }
+        }
+        if !remote.is_empty() {
+            blocks.extend(self.fetch(remote).await?);
+        }
+        Ok(Some(blocks))
+    }
+
+    /// The actor knows where a compaction moved a block, has damage repaired, and reports errors.
+    async fn read_again(&self, cid: Cid) -> Result<Option<Vec<u8>>, ApiError> {
+        match block_in_place(|| spooled(&self.spool, &cid))? {
+            None => Ok(self.identity.handle.block(cid).await?),
+            bytes => Ok(bytes),
+        }
+    }
+
+    async fn fetch(&self, cids: Vec<Cid>) -> Result<Vec<Block>, ApiError> {
+        Err(absent(cids[0]))
+    }
+}
+
+/// Bypasses the actor, so that writes do not wait. The store checks the hashes.
+fn read_stored(identity: &Identity, cids: Vec<Cid>) -> Vec<(Cid, Option<Vec<u8>>)> {
+    let handle = &identity.handle;
+    let access = Access { index: &mut Overlay::new(handle.index()), blocks: handle.store() };
+    cids.into_iter().map(|cid| (cid, read_block(&access, &cid).ok().flatten())).collect()
+}
+
+fn spooled(spool: &Spool, cid: &Cid) -> Result<Option<Vec<u8>>, ApiError> {
+    spool.get(cid).map_err(|error| {
+        let message = "cannot read the backup's temporary file";
+        ApiError::new(Problem::LOCAL_FILE, message).caused_by(&error)
+    })
+}
+
+fn absent(cid: Cid) -> ApiError {
+    damaged(format!("cannot back up block {cid}: it is missing or damaged on this device"))
+        .hint("rhizome log verify")
+}
