@@ -11,7 +11,7 @@ import { Pod, folderWith, until } from './pod.js';
 test('import options, storage, scheduled backups and peer removal', { skip }, async (t) => {
   const pod = await Pod.withIdentity(t);
   const tab = await Tab.open(await launch(t), pod);
-  for (const step of [importOptions, storage, schedule, removePeer]) await step(tab, pod, t);
+  for (const step of [importOptions, storage, datedBackups, schedule, removePeer]) await step(tab, pod, t);
 });
 
 async function importOptions(tab, pod) {
@@ -48,7 +48,7 @@ async function storage(tab, pod) {
   await tab.audit('home-storage');
 }
 
-async function schedule(tab, pod) {
+async function datedBackups(tab, pod) {
   const folder = await folderWith('backups');
   await tab.go('Backup');
   await tab.click('Set up backups');
@@ -60,6 +60,30 @@ async function schedule(tab, pod) {
   await tab.fill({ Folder: folder });
   await tab.click('Save and back up');
   await tab.sees('Every hour, keeping 2 backups');
+  await pod.run('data', 'set', 'plans/late', 'text=written later');
+  await tab.click('Back up now: disk');
+  await tab.sees(/^2 backups since/);
+  await tab.click('Change: disk');
+  await tab.fill({ 'Backups to keep': '5' });
+  await tab.click('Save and back up');
+  await tab.sees('Every hour, keeping 5 backups');
+  await tab.audit('dated-backups');
+  assert.equal((await pod.run('pin', 'history', 'disk')).backups.length, 2);
+  await tab.click('Turn off: disk');
+  await tab.sees('No automatic backups');
+  assert.deepEqual(await readdir(folder), ['rhizome-pins']);
+}
+
+async function schedule(tab, pod) {
+  const folder = await folderWith('backups');
+  await tab.go('Home');
+  await pod.run('backup', 'schedule', folder);
+  await tab.go('Backup');
+  await tab.sees('Use less space for backups');
+  await tab.click('Change');
+  await tab.fill({ 'Backups to keep': '2' });
+  await tab.click('Save and back up');
+  await tab.sees('Every day, keeping 2 backups');
 
   await rename(folder, `${folder}-unplugged`);
   await tab.click('Back up now', 'Done');

@@ -1,12 +1,11 @@
-// Scheduled backups to a folder on the pod's computer.
+// A schedule of full backup files, and the settings form that it shares with pins.
 
 /** @import { Api, Context } from '../types.js' */
 import { capitalize, count, dateTime, size } from '../model/format.js';
-import { badge, card, progress, row } from '../ui/blocks.js';
+import { badge, progress, row } from '../ui/blocks.js';
 import { button, field, formDialog, input, select } from '../ui/controls.js';
 import { toast } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
-import { live } from '../ui/live.js';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;
@@ -14,28 +13,13 @@ const DAY_MS = 24 * HOUR_MS;
 const UNITS = Object.entries({ week: 7 * DAY_MS, day: DAY_MS, hour: HOUR_MS });
 const FILES_SHOWN = 3;
 
-/** @param {Context} context */
-export function scheduleCard(context) {
-  const none = row(
-    'folder',
-    'No automatic backups',
-    'Keep encrypted backups in a folder, ideally on another disk.',
-    button('Set up backups', () => edit(context)),
-  );
-  const body = live(
-    context,
-    () => context.backend.call('backup.list', {}),
-    ({ schedule }) => (schedule ? details(context, schedule) : none),
-    'status',
-  );
-  return card('Automatic backups', body);
-}
+/** @typedef {{ folder: string, interval_ms: number, keep: number }} Settings */
 
 /**
  * @param {Context} context
  * @param {Api['Schedule']} schedule
  */
-function details(context, schedule) {
+export function scheduleRows(context, schedule) {
   const { folder, interval_ms: interval, keep, files, failure } = schedule;
   /** @type {(method: 'backup.create' | 'backup.unschedule', done: string) => () => Promise<void>} */
   const action = (method, done) => async () => {
@@ -43,13 +27,15 @@ function details(context, schedule) {
     await context.monitor.refresh();
     toast(done);
   };
+  /** @param {Settings} settings */
+  const save = (settings) => context.backend.call('backup.schedule', settings);
   return [
     row(
       'folder',
-      `${every(interval)}, keeping ${count(keep, 'backup')}`,
-      folder,
+      describeSettings(interval, keep),
+      `Full copies in ${folder}`,
       button('Turn off', action('backup.unschedule', 'Turned off; existing backups are kept'), { kind: 'quiet' }),
-      button('Change', () => edit(context, schedule), { kind: 'quiet' }),
+      button('Change', () => editSettings(context, schedule, save), { kind: 'quiet' }),
       button('Back up now', action('backup.create', 'Backup saved')),
     ),
     failure && row('bad', dateTime(failure.at_ms), capitalize(failure.message), badge('Failed', 'bad')),
@@ -63,22 +49,30 @@ function fileRow({ path, created_ms: created, bytes, left_out: missing }) {
   return row('backup', dateTime(created), `${size(bytes)} · ${path.split(/[/\\]/).at(-1)}`, state);
 }
 
+/** @type {(intervalMs: number, keep: number) => string} */
+export const describeSettings = (intervalMs, keep) => `${every(intervalMs)}, keeping ${count(keep, 'backup')}`;
+
 /** @param {number} ms */
 function every(ms) {
   const [unit, length] = UNITS.find(([, length]) => ms % length === 0) ?? ['minute', MINUTE_MS];
   return `Every ${ms === length ? unit : count(ms / length, unit)}`;
 }
 
-/** @type {(context: Context, schedule?: Api['Schedule']) => void} */
-function edit({ backend, monitor }, schedule) {
+/**
+ * @param {Context} context
+ * @param {(Settings & { isFolderFixed?: boolean }) | undefined} schedule
+ * @param {(settings: Settings) => Promise<unknown>} save
+ */
+export function editSettings({ monitor }, schedule, save) {
   const current = schedule?.interval_ms ?? DAY_MS;
   const choices = [...new Set([HOUR_MS, 6 * HOUR_MS, DAY_MS, 7 * DAY_MS, current])];
   const folder = input({ value: schedule?.folder, placeholder: '/mnt/disk/rhizome' });
+  folder.readOnly = schedule?.isFolderFixed ?? false;
   const interval = select(
     choices.map((ms) => [String(ms), every(ms)]),
     String(current),
   );
-  const keep = input({ type: 'number', min: 1, value: schedule?.keep ?? 7 });
+  const keep = input({ type: 'number', min: 1, value: schedule?.keep ?? 30 });
   const fields = [
     field('Folder', folder, 'The full path on the computer that runs your pod.'),
     h('div.columns', field('How often', interval), field('Backups to keep', keep)),
@@ -86,7 +80,7 @@ function edit({ backend, monitor }, schedule) {
   ];
   formDialog('Automatic backups', { submit: 'Save and back up' }, fields, async (report) => {
     report(progress('Writing and verifying a backup…'));
-    await backend.call('backup.schedule', {
+    await save({
       folder: folder.value.trim(),
       interval_ms: Number(interval.value),
       keep: keep.valueAsNumber,

@@ -2,8 +2,7 @@
 
 /** @import { Context, Status } from '../types.js' */
 import { saveKit, testRecovery } from '../flows/kit.js';
-import { pinsCard } from '../flows/pins.js';
-import { scheduleCard } from '../flows/schedule.js';
+import { automaticBackupsCard } from '../flows/pins.js';
 import { count } from '../model/format.js';
 import { badge, card, errorNotice, notice, page, progress, row } from '../ui/blocks.js';
 import { button } from '../ui/controls.js';
@@ -31,7 +30,7 @@ export function backup(context) {
       quarantined > 0 && `The backup lacks ${count(quarantined, 'change')} from removed devices.`,
       spaces.length > 0 &&
         `This file has the keys to your spaces, but not their documents: ${spaces.join(', ')}. ` +
-          'Scheduled backups include the spaces that you own or share documents with.',
+          'Automatic backups include the spaces that you own or share documents with.',
     ];
   };
   /** @type {Writer} */
@@ -48,8 +47,7 @@ export function backup(context) {
       'Recovery',
       withStatus(context, (status) => recovery(context, status)),
     ),
-    backend.methods.has('backup.schedule') && scheduleCard(context),
-    backend.methods.has('pin.list') && pinsCard(context),
+    backend.methods.has('pin.list') && automaticBackupsCard(context),
     card('Downloads', [
       row(
         'backup',
