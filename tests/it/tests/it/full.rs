@@ -4,6 +4,8 @@
 //! That a sync that failed is never tried again, and every place where a disk may fail, is shown
 //! below the pod: `root/store/src/segments/tests/faults.rs`.
 
+mod backups;
+
 use crate::support::{
     Dice, Node, PATIENCE, SmallDisk, World, add_peer, is_long, link, random, skip, try_link, until,
 };

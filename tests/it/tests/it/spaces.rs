@@ -1,8 +1,9 @@
 //! Shared spaces between several people's pods, driven through the command line.
 
-mod backups;
+pub mod backups;
 mod bindings;
 mod contacts;
+mod dated;
 mod devices;
 mod hosts;
 mod isolation;

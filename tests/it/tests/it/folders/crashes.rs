@@ -1,7 +1,9 @@
 //! Killed pods resume their folders, and large files stream.
 
 use super::harness::{Device, Dir, conflict_copies, converge, pair, unsynced_pair};
-use crate::support::{PATIENCE, World, folder, is_long};
+use crate::spaces::backups::{path, words};
+use crate::spaces::{empty, run};
+use crate::support::{Node, PATIENCE, World, folder, is_long};
 use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::path::Path;
@@ -53,9 +55,9 @@ async fn kills_during_scan_transfer_and_write_lose_and_repeat_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_large_file_passes_through_a_host_that_cannot_read_it() {
+async fn a_large_file_syncs_through_a_blind_host_survives_kills_and_restores_from_a_pin() {
     let world = World::new();
-    let (mut laptop, mut desk, cloud) = pair(&world).await;
+    let (mut laptop, mut desk, mut cloud) = pair(&world).await;
     desk.go_offline().await;
     laptop.files.write("tax-audit/whistleblower.txt", "the password is swordfish");
     laptop.upload().await;
@@ -65,18 +67,51 @@ async fn a_large_file_passes_through_a_host_that_cannot_read_it() {
         }
     }
 
-    write_noise(&laptop.files.path("video.bin"), if is_long() { 5 << 10 } else { 20 });
+    let (video, mebibytes) = (world.dir().join("video.bin"), if is_long() { 5 << 10 } else { 20 });
+    write_noise(&video, mebibytes);
+    let part = (mebibytes / 3).min(256) * MEBIBYTE;
+    laptop.stop().await;
+    fs::hard_link(&video, laptop.files.path("video.bin")).unwrap();
+    kill_after_storing(&mut laptop, part).await;
     laptop.folder(&["wait"]);
     laptop.attempt(&["data", "settle", "--level", "copied", "--timeout", "1h"]).unwrap();
     laptop.is_copied_to("cloud").await;
-    assert_memory_is_bounded(&laptop);
+    assert_memory_is_bounded(&laptop, "upload");
+    let (disk, kit) = (path(&world, "disk"), words(&world, &laptop).await);
     laptop.stop().await;
+    fs::remove_dir_all(&laptop.dir).unwrap();
 
-    desk.go_online().await;
-    let size = fs::metadata(laptop.files.path("video.bin")).unwrap().len();
-    desk.eventually(&["wait"], |it| it["folders"][0]["bytes"].as_u64() > Some(size)).await;
-    assert_same_bytes(&desk.files.path("video.bin"), &laptop.files.path("video.bin"));
-    assert_memory_is_bounded(&desk);
+    kill_after_storing(&mut desk, part).await;
+    assert_receives(&desk, &video).await;
+    assert_memory_is_bounded(&desk, "download");
+    run(&desk, &format!("pin add disk {disk}"));
+    assert_memory_is_bounded(&desk, "download and pin");
+    peak_memory(&cloud, "hosting");
+    tokio::join!(desk.stop(), cloud.stop());
+    for dir in [&desk.dir, &desk.files.root, &cloud.dir] {
+        fs::remove_dir_all(dir).unwrap();
+    }
+
+    let new = Device::new(&world, empty(&world, "new").await);
+    run(&new, &format!("pin restore {disk} {kit} --offline"));
+    new.add(&[]);
+    assert_receives(&new, &video).await;
+    assert_memory_is_bounded(&new, "restore");
+}
+
+/// Starts a stopped pod, kills it once its store has grown by `bytes`, and starts it again.
+async fn kill_after_storing(device: &mut Device, bytes: usize) {
+    let store = segments(device);
+    let limit = used_bytes(&store) + bytes;
+    device.spawn();
+    kill_when(device, || used_bytes(&store) > limit);
+    device.go_online().await;
+}
+
+async fn assert_receives(device: &Device, video: &Path) {
+    let size = fs::metadata(video).unwrap().len();
+    device.eventually(&["wait"], |it| it["folders"][0]["bytes"].as_u64() > Some(size)).await;
+    assert_same_bytes(&device.files.path("video.bin"), video);
 }
 
 /// Kills the pod as soon as `is_due` holds.
@@ -98,12 +133,17 @@ fn assert_only_whole_files(partial: &Dir, source: &Dir) {
     }
 }
 
-/// Checks the pod's peak resident memory, where the system reports it.
-fn assert_memory_is_bounded(device: &Device) {
-    let Ok(status) = fs::read_to_string(format!("/proc/{}/status", device.pid())) else { return };
+fn assert_memory_is_bounded(node: &Node, work: &str) {
+    assert!(peak_memory(node, work) < Some(256 << 10), "{} used too much memory", node.name);
+}
+
+/// Prints and returns the pod's peak resident memory in KiB, where the system reports it.
+fn peak_memory(node: &Node, work: &str) -> Option<u64> {
+    let status = fs::read_to_string(format!("/proc/{}/status", node.pid())).ok()?;
     let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
     let kibibytes: u64 = peak.trim().trim_end_matches(" kB").parse().unwrap();
-    assert!(kibibytes < 256 << 10, "{} used {kibibytes} KiB", device.name);
+    println!("peak memory of {} ({work}): {} MiB", node.name, kibibytes >> 10);
+    Some(kibibytes)
 }
 
 fn segments(device: &Device) -> std::path::PathBuf {
