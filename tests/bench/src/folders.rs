@@ -101,19 +101,19 @@ impl Pair {
     }
 }
 
-fn add_request(dir: &Path) -> AddRequest {
+pub fn add_request(dir: &Path) -> AddRequest {
     let (dir, name) = (dir.display().to_string(), Some(FOLDER.to_owned()));
     AddRequest { dir, name, ..AddRequest::default() }
 }
 
 /// A directory of incompressible files.
-struct Source {
-    dir: TempDir,
+pub struct Source {
+    pub dir: TempDir,
     paths: Vec<PathBuf>,
 }
 
 impl Source {
-    fn create(run: &Run, files: u64, bytes: usize) -> Outcome<Self> {
+    pub fn create(run: &Run, files: u64, bytes: usize) -> Outcome<Self> {
         let name = |n| PathBuf::from(format!("{}/{n}.bin", n / FILES_PER_DIRECTORY));
         let source = Self { dir: run.folder()?, paths: (0..files).map(name).collect() };
         for path in &source.paths {
@@ -123,7 +123,7 @@ impl Source {
         Ok(source)
     }
 
-    fn write(&self, path: &Path, bytes: usize) -> Outcome<()> {
+    pub fn write(&self, path: &Path, bytes: usize) -> Outcome<()> {
         let (path, mut contents) = (self.dir.path().join(path), vec![0; bytes]);
         getrandom::fill(&mut contents).map_err(|error| error.to_string())?;
         fs::create_dir_all(path.parent().ok_or("the file has no directory")?)?;
@@ -158,7 +158,7 @@ impl Source {
     }
 }
 
-fn sync_disk(dir: &Path) -> Outcome<()> {
+pub fn sync_disk(dir: &Path) -> Outcome<()> {
     let status = Command::new("sync").arg("--file-system").arg(dir).status()?;
     if status.success() { Ok(()) } else { Err(format!("sync failed: {status}").into()) }
 }
@@ -246,7 +246,7 @@ pub async fn scans(run: &Run) -> Outcome<()> {
 }
 
 /// Scans the pod's folder, and returns the time from `started` until it is idle.
-async fn scan(pod: &Served, files: u64, started: Instant) -> Outcome<Duration> {
+pub async fn scan(pod: &Served, files: u64, started: Instant) -> Outcome<Duration> {
     let list = pod.client().await?.finish::<FolderWait>(&WaitRequest::default()).await?;
     match list.folders.as_slice() {
         [folder] if folder.files == files && folder.pending == 0 => Ok(started.elapsed()),

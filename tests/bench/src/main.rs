@@ -7,6 +7,7 @@
 #![expect(clippy::disallowed_methods, reason = "measures time, starts children, reads /proc")]
 
 mod backlog;
+mod backups;
 mod bucket;
 mod budget;
 mod catchup;
@@ -57,7 +58,7 @@ type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 struct Arguments {
     /// Benchmarks to run (default: all):
     /// budget, write, commit, catchup, backlog, reconnect, idle, open, disk, read, text, history,
-    /// upkeep, spaces, tenants, flood, views, import, folders, scans, bucket, cbor.
+    /// upkeep, spaces, tenants, flood, views, import, folders, scans, backups, bucket, cbor.
     names: Vec<String>,
     /// Use small sizes, as a smoke test.
     #[arg(long)]
@@ -116,6 +117,7 @@ const NAMES: &[&str] = &[
     "import",
     "folders",
     "scans",
+    "backups",
     "cbor",
 ];
 
@@ -161,6 +163,7 @@ async fn main() -> Outcome<()> {
             "folders" if folders::needs_isolation() => folders::run_isolated(&run)?,
             "folders" => folders::run(&run).await?,
             "scans" => folders::scans(&run).await?,
+            "backups" => backups::run(&run).await?,
             "cbor" => cbor::run(run.size(500, 5))?,
             _ => import::run(&run).await?,
         }
