@@ -20,7 +20,9 @@ async fn write_large(node: &Node) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restore_by_date_has_that_dates_data_although_the_host_has_later_changes() {
     let world = World::new();
-    let (ana, new, cloud) = tokio::join!(owner(&world), empty(&world, "new"), world.host("cloud"));
+    let (ana, new, mut cloud) =
+        tokio::join!(owner(&world), empty(&world, "new"), world.host("cloud"));
+    cloud.start().await;
     add_peer(&ana, &cloud).await;
     let (disk, kit) = (path(&world, "disk"), words(&world, &ana).await);
     write_large(&ana).await;
