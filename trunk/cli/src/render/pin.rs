@@ -36,6 +36,7 @@ pub(crate) fn ran(pin: &PinStatus, look: &Look) -> String {
         let items = counted(run.left_out, "attachment or space is", "attachments or spaces are");
         out += &format!("  {items} missing or damaged and not in the backup: rhizome doctor\n");
         out += "  Any earlier copy stays at the target.\n";
+        out += "  Files that only a cloud peer stores are added once it is reachable.\n";
     }
     out + &super::backup::holdings(&run.holdings, look)
 }

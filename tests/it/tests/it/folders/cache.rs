@@ -24,7 +24,7 @@ async fn host(world: &World, name: &str) -> Node {
 }
 
 /// A laptop without a cache, whose only peer is its host.
-async fn hosted(world: &World) -> (Device, Node) {
+pub async fn hosted(world: &World) -> (Device, Node) {
     let (laptop, cloud) = tokio::join!(single(world), host(world, "cloud"));
     add_peer(&laptop, &cloud).await;
     laptop.ordered_by(&["cloud"]).await;
@@ -32,7 +32,7 @@ async fn hosted(world: &World) -> (Device, Node) {
     (laptop, cloud)
 }
 
-async fn evicts_all(device: &Device) {
+pub async fn evicts_all(device: &Device) {
     device.folder(&["wait"]);
     device.eventually(&["cache"], |it| it["cached_bytes"] == 0 && it["on_demand"] == true).await;
 }

@@ -1,0 +1,42 @@
+//! Backups and pins of files that the pod left to its host.
+
+use super::cache::{evicts_all, hosted, noise};
+use super::harness::Device;
+use crate::spaces::backups::{path, prints, words};
+use crate::spaces::{empty, run};
+use crate::support::World;
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn remote_files_are_fetched_or_the_earlier_backup_stays() {
+    let world = World::new();
+    let ((mut laptop, mut cloud), photo) = (hosted(&world).await, noise(1, 2_500_000));
+    let [disk, files] = ["disk", "files"].map(|name| path(&world, name));
+    let kit = words(&world, &laptop).await;
+    laptop.files.write("photo", &photo);
+    laptop.add(&[]);
+    evicts_all(&laptop).await;
+    run(&laptop, &format!("pin add disk {disk}"));
+    evicts_all(&laptop).await;
+    let schedule = run(&laptop, &format!("backup schedule {files} --keep 1"));
+    let file = schedule["schedule"]["files"][0]["path"].as_str().unwrap();
+
+    laptop.files.write("later", noise(2, 5_000));
+    evicts_all(&laptop).await;
+    run(&laptop, "data settle");
+    cloud.stop().await;
+    prints(&laptop, "backup create", 9);
+    prints(&laptop, "pin sync", 9);
+    let pin = &run(&laptop, "pin list")["pins"][0]["last"];
+    assert!(pin["left_out"] == 1 && pin["backups"] == 2, "{pin}");
+    cloud.start().await;
+    laptop.meets("cloud").await;
+    assert_eq!(run(&laptop, "pin sync")["pins"][0]["last"]["backups"], 1);
+    tokio::join!(laptop.stop(), cloud.stop());
+
+    for (kind, source) in [("backup", file), ("pin", disk.as_str())] {
+        let new = Device::new(&world, empty(&world, kind).await);
+        run(&new, &format!("{kind} restore {source} {kit} --offline"));
+        new.add(&[]);
+        new.files.receives("photo", &photo).await;
+    }
+}
