@@ -67,9 +67,10 @@ pub async fn play(role: &str, dir: &Path) -> Outcome<()> {
         "open" => open(dir).await,
         "read" => read(dir).await,
         "serve" => serve(dir, None).await,
-        role => match role.strip_prefix("serve@") {
-            Some(address) => serve(dir, Some(address.parse()?)).await,
-            None => Err(format!("no role `{role}`").into()),
+        role => match role.split_once('@') {
+            Some(("serve", address)) => serve(dir, Some(address.parse()?)).await,
+            Some(("sync", events)) => sync(dir, events.parse()?).await,
+            _ => Err(format!("no role `{role}`").into()),
         },
     }
 }
@@ -102,6 +103,26 @@ async fn serve(dir: &Path, listen: Option<SocketAddr>) -> Outcome<()> {
         served = rhizome_pod::run(options, |_| ()) => Ok(served.map(drop)?),
         gone = parent_is_gone() => gone,
     }
+}
+
+/// Opens a pod, and reports once this many events of the benchmark's app have taken effect.
+async fn sync(dir: &Path, events: u64) -> Outcome<()> {
+    let node = Node::open(dir).await?;
+    let synced = node.handle.until(move |replica| {
+        let mut logs = replica.status().logs.into_iter();
+        logs.any(|log| log.app.as_deref() == Some(documents::APP) && log.effective >= events)
+    });
+    let report = async {
+        synced.await?;
+        say("synced")?;
+        std::future::pending::<Outcome<()>>().await
+    };
+    tokio::select! {
+        failed = report => failed?,
+        gone = parent_is_gone() => gone?,
+    }
+    node.pod.stop().await;
+    Ok(())
 }
 
 /// Opens a pod, reads one document, asks for twenty; says how long each took and the memory.

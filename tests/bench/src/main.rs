@@ -32,6 +32,7 @@ mod reconnect;
 mod socket;
 mod spaces;
 mod sqlite;
+mod storage;
 mod syncthing;
 mod table;
 mod tenants;
@@ -58,7 +59,8 @@ type Outcome<T> = Result<T, Box<dyn Error + Send + Sync>>;
 struct Arguments {
     /// Benchmarks to run (default: all):
     /// budget, write, commit, catchup, backlog, reconnect, idle, open, disk, read, text, history,
-    /// upkeep, spaces, tenants, flood, views, import, folders, scans, backups, bucket, cbor.
+    /// upkeep, spaces, tenants, flood, views, import, folders, scans, backups, bucket, cbor,
+    /// storage (or its parts: storage-memory, storage-status, storage-freeing).
     names: Vec<String>,
     /// Use small sizes, as a smoke test.
     #[arg(long)]
@@ -70,6 +72,10 @@ struct Arguments {
     /// The default is a synthetic trace of the same length.
     #[arg(long, value_name = "FILE")]
     trace: Option<PathBuf>,
+    /// Documents of the larger pod in `storage-memory`; the smaller one has a tenth.
+    /// The default is a million.
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(10..))]
+    documents: Option<u64>,
     /// Plays the other process of a benchmark.
     #[arg(long, hide = true, num_args = 2, value_names = ["ROLE", "DIR"])]
     child: Option<Vec<String>>,
@@ -119,11 +125,18 @@ const NAMES: &[&str] = &[
     "scans",
     "backups",
     "cbor",
+    "storage-memory",
+    "storage-status",
+    "storage-freeing",
 ];
 
 #[tokio::main]
 async fn main() -> Outcome<()> {
-    let arguments = Arguments::parse();
+    let mut arguments = Arguments::parse();
+    if let Some(at) = arguments.names.iter().position(|name| name == "storage") {
+        let parts = NAMES.iter().filter(|name| name.starts_with("storage-"));
+        arguments.names.splice(at..=at, parts.map(ToString::to_string));
+    }
     if let Some([role, dir]) = arguments.child.as_deref() {
         return child::play(role, dir.as_ref()).await;
     }
@@ -165,6 +178,9 @@ async fn main() -> Outcome<()> {
             "scans" => folders::scans(&run).await?,
             "backups" => backups::run(&run).await?,
             "cbor" => cbor::run(run.size(500, 5))?,
+            "storage-memory" => storage::memory(&run, arguments.documents).await?,
+            "storage-status" => storage::status(&run).await?,
+            "storage-freeing" => storage::freeing(&run).await?,
             _ => import::run(&run).await?,
         }
     }

@@ -136,6 +136,16 @@ impl Process {
     }
 }
 
+/// The highest resident memory of a process so far, in bytes.
+pub fn peak_memory(id: u32) -> Outcome<u64> {
+    Ok(field(&fs::read_to_string(format!("/proc/{id}/status"))?, "VmHWM:") * 1024)
+}
+
+/// The bytes that a process has passed to `write` calls so far.
+pub fn written_bytes(id: u32) -> Outcome<u64> {
+    Ok(field(&fs::read_to_string(format!("/proc/{id}/io"))?, "wchar:"))
+}
+
 /// User and system time in a line of `/proc/<id>/stat`; a name may hold spaces and brackets.
 fn ticks(stat: &str) -> u64 {
     let after_name = stat.rsplit_once(") ").map_or("", |(_, rest)| rest);

@@ -19,7 +19,7 @@ const BATCH: u64 = 500;
 const PAUSE: Duration = Duration::from_millis(2);
 
 /// Writes these documents as one batch.
-async fn write(client: &mut Client, numbers: Range<u64>) -> Outcome<()> {
+pub async fn write(client: &mut Client, numbers: Range<u64>) -> Outcome<()> {
     let set = |n| {
         let fields = serde_json::to_value(documents::note(n))?;
         let path = documents::path(n).as_str().to_owned();
@@ -35,6 +35,16 @@ async fn beside<T>(
     name: &str,
     work: impl Future<Output = Outcome<T>>,
 ) -> Outcome<Vec<String>> {
+    let (writes, took) = writes_during(pod, work).await?;
+    let ([p50, p99], longest) = (writes.cells(), time(writes.percentile(1.0)));
+    Ok(vec![name.to_owned(), time(took), count(writes.len() as f64), p50, p99, longest])
+}
+
+/// The latencies of sequential writes during `work`, and its duration.
+pub async fn writes_during<T>(
+    pod: &Served,
+    work: impl Future<Output = Outcome<T>>,
+) -> Outcome<(Series, Duration)> {
     let (mut client, is_done, begun) = (pod.client().await?, Cell::new(false), Instant::now());
     let writes = async {
         let mut each = Vec::new();
@@ -47,9 +57,7 @@ async fn beside<T>(
         Outcome::Ok(Series::new(each, begun.elapsed()))
     };
     let work = async { work.await.map(|_| is_done.set(true)).map(|()| begun.elapsed()) };
-    let (writes, took) = tokio::try_join!(writes, work)?;
-    let ([p50, p99], longest) = (writes.cells(), time(writes.percentile(1.0)));
-    Ok(vec![name.to_owned(), time(took), count(writes.len() as f64), p50, p99, longest])
+    tokio::try_join!(writes, work)
 }
 
 /// Writes a library, and goes on writing while it is looked after.
