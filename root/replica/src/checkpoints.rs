@@ -4,6 +4,7 @@
 //!
 //! - `base`: how far the order and each log had taken effect there
 //! - `base_parts`: a base that exceeds one block
+//! - `block_stream`: the first blocks of a rewritten journal
 //! - `bootstrap`: beginning at somebody else's, for a device that is new or was away for long
 //! - `follow`: dropping history because a peer has
 //! - `hand_out`: starting from one that a host serves
@@ -14,6 +15,7 @@
 
 pub(crate) mod base;
 pub(crate) mod base_parts;
+pub(crate) mod block_stream;
 pub(crate) mod bootstrap;
 pub(crate) mod follow;
 pub(crate) mod hand_out;

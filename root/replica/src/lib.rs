@@ -49,6 +49,7 @@ mod seals;
 
 pub use access::{Access, ReplicaError};
 pub use checkpoints::base::{Base, BaseKind, BaseLog};
+pub use checkpoints::block_stream::{BlockStream, StreamedBlock};
 pub use checkpoints::bootstrap::{JournalBase, JournalStart};
 pub use checkpoints::prune::{Keep, PruneObstacle, Pruned, is_pruned, outlasts_prune};
 pub use collection::exchange::released_sets;
@@ -66,7 +67,7 @@ pub use control::sharing::requests::{
     self_signed_record,
 };
 pub use damage::inventory::{Inventory, LOST_MAX, Lost};
-pub use damage::mend::{Mend, MendKind, Mends, Moved, Stored, arranged};
+pub use damage::mend::{Arrangement, Mend, MendKind, Mends, Moved, Stored, arranged};
 pub use damage::repair::{Repair, RepairStatus, Source, give_up_block};
 pub use damage::unvouched::{Missing, Traces};
 pub use discard::{DISCARD_SETS_MAX, Discard};
@@ -83,6 +84,7 @@ pub use logs::decrypt::{APP_BYTES_MAX, is_app_name};
 pub use logs::knowledge::Known;
 pub use order::past_control;
 pub use order::reform::{ReformPlan, outlasts_rewind};
+pub use order::slices::{SLICE_BYTES, slice_bytes};
 pub use packed::{PackedRef, Placement, block_location, live_in_pack, lost_in_packs, visit_blocks};
 pub use peers::message::{
     ControlHead, Hello, MESSAGE_BYTES_MAX, Message, MessageError, MessageKind, Part,
@@ -95,7 +97,7 @@ pub use pins::manifest::{Manifest, ManifestError, ManifestKind, PIN_BLOCKS_MAX, 
 pub use pins::tree::{Listing, ManifestNode};
 pub use pins::{KnownSets, PinSet, WANT_MAX, has_block, known_sets, read_block};
 pub use replica::Replica;
-pub use replica::replay::Replay;
+pub use replica::replay::{Replay, Upcoming};
 pub use replica::status::Queue;
 pub use replica::status::{LogStatus, PeerStatus, Status};
 pub use rows::{RowError, order_rows, space};

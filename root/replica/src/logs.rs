@@ -93,6 +93,8 @@ pub(crate) struct Logs {
     awaited_authors: BTreeSet<DeviceId>,
     /// A damaged event was never decrypted: nothing takes effect until it is repaired.
     waits_for_copy: bool,
+    /// The last slice ended before all events were decrypted whose dependencies have arrived.
+    is_opening: bool,
 }
 
 impl Logs {
@@ -117,6 +119,7 @@ impl Logs {
             vouched_at: None,
             awaited_authors: BTreeSet::new(),
             waits_for_copy: false,
+            is_opening: false,
         };
         logs.open_logs(keys, members, access)?;
         Ok(logs)
@@ -179,6 +182,10 @@ impl Logs {
 
     pub(crate) fn waits_for_copy(&self) -> bool {
         self.waits_for_copy
+    }
+
+    pub(crate) fn is_opening(&self) -> bool {
+        self.is_opening
     }
 
     pub(crate) fn signed_log_heads(&self, forks: &Forks) -> Vec<LogHead> {

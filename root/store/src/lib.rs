@@ -27,7 +27,7 @@ pub use disk::{
 };
 pub use reserve::ReserveGuard;
 pub use segments::{
-    CompactError, Compacted, Damage, DamageKind, Mark, Mended, OpenError, ReadError, Report,
+    CompactError, Compacted, Damage, DamageKind, Front, Mark, Mended, OpenError, ReadError, Report,
     Section, SectionVisit, Segments, SegmentsConfig, StoreError, Torn,
 };
 pub use store::{PreparedCompaction, QUEUE_BYTES_MAX, Store};

@@ -7,6 +7,7 @@
 
 pub(crate) mod car;
 mod compact;
+mod front;
 mod layout;
 mod read;
 mod repair;
@@ -14,7 +15,8 @@ mod scan;
 mod window;
 
 pub use compact::{CompactError, Compacted, Mended};
-pub(crate) use compact::{Rewritten, check_first, rewrite};
+pub(crate) use compact::{Rewritten, rewrite};
+pub use front::Front;
 pub(crate) use layout::{Layout, remove};
 pub use read::ReadError;
 pub(crate) use read::{Span, read};

@@ -11,8 +11,8 @@ pub use prepared::PreparedCompaction;
 use crate::reserve::{Reserve, ReserveGuard};
 use crate::segments::{Base, Encoded, Layout, Span, check_sizes, read, scan};
 use crate::{
-    BlockLocation, CompactError, Compacted, Disk, Mark, Mended, OpenError, ReadError, Report,
-    Section, SectionVisit, Segments, SegmentsConfig, StoreError,
+    BlockLocation, CompactError, Compacted, Disk, Front, Mark, Mended, OpenError, ReadError,
+    Report, Section, SectionVisit, Segments, SegmentsConfig, StoreError,
 };
 use rhizome_block::Cid;
 use std::io;
@@ -223,13 +223,13 @@ impl Store {
         first: &[Section<'_>],
         keep: &mut dyn FnMut(BlockLocation, &Cid, &[u8]) -> bool,
     ) -> Result<Compacted, CompactError> {
-        self.compact_mended(first, &Mended::default(), keep)
+        self.compact_mended(Front::of(first), &Mended::default(), keep)
     }
 
     /// The same where something was repaired: copies are written where they belong.
     pub fn compact_mended(
         &self,
-        first: &[Section<'_>],
+        first: Front<'_>,
         mended: &Mended,
         keep: &mut dyn FnMut(BlockLocation, &Cid, &[u8]) -> bool,
     ) -> Result<Compacted, CompactError> {

@@ -3,8 +3,8 @@
 use rhizome_block::{Block, Cid};
 use rhizome_engine::{BlockFilter, BlockVisitor, Journal, JournalError, Rewrite};
 use rhizome_log::{BlockLocation, Blocks, Gap, ReadError};
-use rhizome_replica::Mends;
-use rhizome_store::{CompactError, Compacted, Damage, Mended, Section, Store};
+use rhizome_replica::{BlockStream, Mends};
+use rhizome_store::{CompactError, Compacted, Damage, Front, Mended, Section, Store};
 
 /// A store, to which an engine appends.
 pub struct StoreJournal<'a>(pub &'a Store);
@@ -38,13 +38,13 @@ impl Rewrite for StoreJournal<'_> {
 
     fn rewrite(
         &self,
-        first: &[Block],
+        first: BlockStream,
         repairs: Mends,
         keep: &mut BlockFilter<'_>,
     ) -> Result<Compacted, CompactError> {
         let mended =
             Mended { copies: repairs.copies(), passed: repairs.passed(), gaps: repairs.gaps };
-        self.0.compact_mended(&sections(first), &mended, keep)
+        self.0.compact_mended(Front::new(first.count, first.bytes, first.blocks), &mended, keep)
     }
 }
 

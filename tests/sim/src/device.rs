@@ -16,11 +16,11 @@ use rhizome_log::{
     BlockLocation, Blocks, Gap, Index, MemoryIndex, Overlay, ReadError, Spot, WriteBatch,
 };
 use rhizome_replica::{
-    Access, Effect, Input, Inventory, JournalStart, Mend, Mends, Repair, Replica, ReplicaKeys,
-    Stored, Tick, arranged, live_in_pack, lost_in_packs, space, visit_blocks,
+    Access, BlockStream, Effect, Input, Inventory, JournalStart, Mend, Mends, Repair, Replica,
+    ReplicaKeys, Stored, Tick, arranged, live_in_pack, lost_in_packs, space, visit_blocks,
 };
 use rhizome_store::{
-    CompactError, Compacted, Crash, Damage, Disk as _, FaultDisk, Mark, MemoryDisk, Mended,
+    CompactError, Compacted, Crash, Damage, Disk as _, FaultDisk, Front, Mark, MemoryDisk, Mended,
     PackUsage, Reclaim, Section, SegmentsConfig, Store,
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -106,13 +106,13 @@ impl Rewrite for SimJournal<'_> {
 
     fn rewrite(
         &self,
-        first: &[Block],
+        first: BlockStream,
         repairs: Mends,
         keep: &mut BlockFilter<'_>,
     ) -> Result<Compacted, CompactError> {
         let mended =
             Mended { copies: repairs.copies(), passed: repairs.passed(), gaps: repairs.gaps };
-        self.0.compact_mended(&sections(first), &mended, keep)
+        self.0.compact_mended(Front::new(first.count, first.bytes, first.blocks), &mended, keep)
     }
 }
 

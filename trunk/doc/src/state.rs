@@ -12,11 +12,11 @@ use crate::keys;
 use crate::record::{Record, VERSIONS_EARLIER};
 use crate::refused::REFUSED_KEY;
 use crate::scope::Scope;
-use rhizome_log::{Index, Overlay, scan_prefix};
+use rhizome_log::{Index, Overlay, prefix_end, scan_prefix};
 use rhizome_schema::DocPath;
 use rhizome_schema::binary::BinaryError;
 use std::collections::BTreeSet;
-use std::ops::ControlFlow;
+use std::ops::{Bound, ControlFlow};
 
 /// Opens each hash, so that it cannot be mistaken for one of another kind.
 const STATE_DOMAIN: &str = "rhizome 2026 documents state v1";
@@ -125,9 +125,25 @@ impl Documents {
         index: &dyn Index,
         visit: &mut VisitCommitted<'_>,
     ) -> Result<(), DocumentError> {
+        self.export_committed_from(index, &[], visit)
+    }
+
+    /// [`Self::export_committed`], starting at the path key `from`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index is unreadable or corrupt.
+    pub fn export_committed_from(
+        &self,
+        index: &dyn Index,
+        from: &[u8],
+        visit: &mut VisitCommitted<'_>,
+    ) -> Result<(), DocumentError> {
         let prefix = self.keys.space(keys::VIEW);
+        let (start, end) = (self.keys.with(keys::VIEW, from), prefix_end(&prefix));
+        let end = end.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
         let mut wrong = Ok(());
-        scan_prefix(index, &prefix, false, &mut |key, value| {
+        index.scan(Bound::Included(&start), end, false, &mut |key, value| {
             let path_key = &key[prefix.len()..];
             match self.committed_bytes(index, path_key, value) {
                 Ok(Some((bytes, newest_ms))) => visit(path_key, &bytes, newest_ms),

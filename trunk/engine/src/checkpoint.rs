@@ -1,22 +1,24 @@
 //! Checkpoints: the committed documents of all apps as trees of sealed blocks.
 //!
 //! One is cut where all that has a place took effect ([`Cut::of`]), so that it is a function of the
-//! committed prefix. What takes a while needs no replica: reading the documents ([`Outline::fill`])
-//! and sealing them ([`Cut::seal`]). An index that is built anew reads its documents back from one
+//! committed prefix. Reading and encrypting the documents needs no replica: pods stream them
+//! ([`Outline::plan`]), browsers hold them in memory. An index rebuild loads them from a checkpoint
 //! ([`take_in`]). Manifests and bases are `root/replica`'s; when a checkpoint is cut, and who keeps
 //! it, is the driver's. Drawn in `docs/format/checkpoint.md`.
+
+pub(crate) mod stream;
 
 use crate::history::said;
 use rhizome_block::prolly::{self, Reader, Root};
 use rhizome_block::tree::CHUNK_BYTES;
 use rhizome_block::{
-    BLOCK_BYTES_MAX, Block, CborError, Cid, Gather, Link, Version, decode, encode, kind,
+    BLOCK_BYTES_MAX, Block, CborError, Cid, Gather, Link, Seal, Version, decode, encode, kind,
 };
 use rhizome_doc::{DocumentError, Documents, REFUSED_KEY, Record};
 use rhizome_log::{Index, LogId, Overlay};
 use rhizome_replica::{
     Access, Base, Manifest, PIN_BLOCKS_MAX, PinPurpose, PinSet, Replica, ReplicaError, ReplicaKeys,
-    is_app_name,
+    SLICE_BYTES, is_app_name,
 };
 use rhizome_seal::{
     EpochSecret, SealedBlock, boundary_key, keyed_hash, open_block, seal_block,
@@ -71,19 +73,68 @@ impl<'de> Deserialize<'de> for Trees {
     }
 }
 
-impl Trees {
-    /// What suits these records.
-    fn of(apps: &[(String, Vec<prolly::Entry>)]) -> Self {
-        let records = || apps.iter().flat_map(|(_, entries)| entries);
-        let blocks = |(_, bytes, _): &prolly::Entry| match bytes.len() {
+/// The counts that decide between sparse and dense trees.
+#[derive(Clone, Copy, Default)]
+struct Census {
+    records: usize,
+    value_blocks: usize,
+    has_long_key: bool,
+}
+
+impl Census {
+    fn add(&mut self, key: &[u8], value: &[u8]) {
+        self.records += 1;
+        self.has_long_key |= key.len() > SPARSE_KEY_BYTES_MAX;
+        self.value_blocks += match value.len() {
             ..=prolly::INLINE_BYTES_MAX => 0,
             long if long <= CHUNK_BYTES => 1,
             long => long.div_ceil(CHUNK_BYTES) + 1,
         };
-        let nodes = records().count() / (prolly::NODE_ENTRIES_MEAN as usize - 1);
-        let fits = nodes + records().map(blocks).sum::<usize>() <= SPARSE_BLOCKS_MAX
-            && records().all(|(key, ..)| key.len() <= SPARSE_KEY_BYTES_MAX);
-        if fits { Self::Sparse } else { Self::Dense }
+    }
+
+    fn is_dense(self) -> bool {
+        let nodes = self.records / (prolly::NODE_ENTRIES_MEAN as usize - 1);
+        nodes + self.value_blocks > SPARSE_BLOCKS_MAX || self.has_long_key
+    }
+}
+
+/// Builds a checkpoint from the records of one app after the other.
+struct Builder {
+    checkpoint: Checkpoint,
+    is_dense: bool,
+    boundary: [u8; 32],
+}
+
+impl Builder {
+    fn new(cut: &Cut, census: Census, name: String, made_ms: u64) -> Self {
+        let is_dense = census.is_dense();
+        let (k, v) = (CheckpointKind, if is_dense { Trees::Dense } else { Trees::Sparse });
+        let (base, apps, state) = (cut.base.clone(), Vec::new(), StateHash::default().0);
+        let checkpoint = Checkpoint { k, v, name, base, apps, state, documents: 0, made_ms };
+        Self { checkpoint, is_dense, boundary: cut.boundary }
+    }
+
+    fn add_app(
+        &mut self,
+        app: String,
+        entries: impl Iterator<Item = prolly::Entry>,
+        seal: &mut Seal<'_>,
+    ) -> Result<(), prolly::BuildError> {
+        let checkpoint = &mut self.checkpoint;
+        let (mut state, mut ends_refused) = (StateHash(checkpoint.state), false);
+        let entries = entries.inspect(|(key, bytes, _)| {
+            state.put(key, bytes);
+            ends_refused = key.starts_with(&[REFUSED_KEY]);
+        });
+        let build = if self.is_dense { prolly::build_dense } else { prolly::build };
+        let root = build(entries, &self.boundary, seal)?;
+        if ends_refused {
+            checkpoint.v = Trees::WithRefused;
+        }
+        checkpoint.state = state.0;
+        checkpoint.documents += root.count;
+        checkpoint.apps.push((app, root));
+        Ok(())
     }
 }
 
@@ -200,7 +251,7 @@ impl Outline {
     }
 
     /// Reads the documents, which `index` must show as they were when this was made.
-    pub fn fill(mut self, index: &dyn Index) -> Result<Cut, DocumentError> {
+    fn fill(mut self, index: &dyn Index) -> Result<Cut, DocumentError> {
         for (app, entries) in &mut self.0.apps {
             let refused = std::mem::take(entries);
             Documents::new(app).export_committed(index, &mut put(entries))?;
@@ -254,21 +305,15 @@ impl Cut {
             blocks.insert(sealed.cid, Block { cid: sealed.cid, bytes: sealed.bytes });
             link
         };
-        let (mut state, mut documents, mut apps) = (StateHash::default(), 0, Vec::new());
-        let mut trees = Trees::of(&self.apps);
-        let build = if trees == Trees::Dense { prolly::build_dense } else { prolly::build };
-        for (app, entries) in self.apps {
-            if entries.last().is_some_and(|(key, ..)| key.starts_with(&[REFUSED_KEY])) {
-                trees = Trees::WithRefused;
-            }
-            documents += entries.len() as u64;
-            entries.iter().for_each(|(key, bytes, _)| state.put(key, bytes));
-            apps.push((app, build(entries.into_iter(), &self.boundary, &mut seal)?));
+        let mut census = Census::default();
+        for (key, value, _) in self.apps.iter().flat_map(|(_, entries)| entries) {
+            census.add(key, value);
         }
-        let (k, v, state) = (CheckpointKind, trees, state.0);
-        let base = self.base;
-        let checkpoint = Checkpoint { k, v, name, base, apps, state, documents, made_ms };
-        Ok((blocks.into_values().collect(), checkpoint))
+        let mut builder = Builder::new(&self, census, name, made_ms);
+        for (app, entries) in self.apps {
+            builder.add_app(app, entries.into_iter(), &mut seal)?;
+        }
+        Ok((blocks.into_values().collect(), builder.checkpoint))
     }
 }
 
@@ -342,7 +387,7 @@ pub(crate) fn take_in(
         let documents = Documents::new(&app);
         let mut reader = Reader::new(root, DOCUMENTS_MAX)?;
         while !reader.is_done() {
-            let mut overlay = Overlay::new(index);
+            let (mut overlay, mut loaded) = (Overlay::new(index), 0);
             for cid in reader.wanted(BLOCKS_AT_ONCE) {
                 // It may be of a long value that was skipped just now.
                 if !reader.wants(&cid) {
@@ -356,6 +401,10 @@ pub(crate) fn take_in(
                 let found = supply(&mut reader, &cid, &bytes)?;
                 let entries = found.iter().map(|it| (&it.key[..], &it.value[..]));
                 documents.import_all(&mut overlay, entries)?;
+                loaded += found.iter().map(|it| it.key.len() + it.value.len()).sum::<usize>();
+                if loaded >= SLICE_BYTES {
+                    break;
+                }
             }
             index.write(overlay.into_batch()).map_err(DocumentError::from)?;
         }

@@ -2,7 +2,7 @@
 
 use rhizome_block::{Block, Cid};
 use rhizome_log::{BlockLocation, Blocks, Gap, PackWriter};
-use rhizome_replica::Mends;
+use rhizome_replica::{BlockStream, Mends};
 use std::sync::Arc;
 
 /// Why blocks are not durable. It is unknown what the disk holds of them: the engine is opened
@@ -79,7 +79,7 @@ pub trait Rewrite: Journal {
     /// does not list.
     fn rewrite(
         &self,
-        first: &[Block],
+        first: BlockStream,
         repairs: Mends,
         keep: &mut BlockFilter<'_>,
     ) -> Result<Self::Summary, Self::Error>;

@@ -27,6 +27,7 @@ mod turn;
 #[cfg(test)]
 mod tests;
 
+pub use checkpoint::stream::{CutError, CutPlan};
 pub use checkpoint::{
     BLOCKS_AT_ONCE, Checkpoint, CheckpointError, Cut, DOCUMENTS_MAX, Outline, StateHash,
     record_at_start, supply,
@@ -36,7 +37,7 @@ pub use collect::{
 };
 pub use device_name::{device_name, member_name, short_device_name};
 pub use engine::{Done, Edit, Edited, Engine, EngineError, Work};
-pub use fold::Others;
+pub use fold::{Fold, Others};
 pub use history::{HistoryReader, Opened, said};
 pub use journal::{
     Appending, BlockFilter, BlockVisitor, Journal, JournalError, PendingSync, Rewrite,

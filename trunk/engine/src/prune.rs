@@ -12,8 +12,8 @@ use rhizome_block::{Cid, Codec};
 use rhizome_log::{Gap, Index, IndexError, Overlay};
 use rhizome_replica::checkpoint_sync::History;
 use rhizome_replica::{
-    Access, Base, Inventory, JournalBase, JournalStart, Keep, Mend, Mends, PruneObstacle, Pruned,
-    Repair, Replica, ReplicaError, outlasts_prune, space,
+    Access, Base, BlockStream, Inventory, JournalBase, JournalStart, Keep, Mend, Mends,
+    PruneObstacle, Pruned, Repair, Replica, ReplicaError, outlasts_prune, space,
 };
 use std::collections::BTreeSet;
 
@@ -87,9 +87,11 @@ impl Engine {
         history: History,
     ) -> Result<Result<J::Summary, PruneRefusal<J::Error>>, EngineError> {
         let access = Access { index: &mut Overlay::new(index), blocks: journal };
-        Ok(match self.replica().backfilled(&access, history)? {
+        Ok(match self.replica().backfilled(&access, &history.offer)? {
             None => Err(PruneRefusal::Incomplete),
-            Some(plan) => self.rewrite(index, journal, plan, &|_| false),
+            Some(plan) => {
+                self.rewrite_with(|first| history.after(first), index, journal, plan, &|_| false)
+            }
         })
     }
 
@@ -116,6 +118,18 @@ impl Engine {
         &self,
         index: &dyn Index,
         journal: &J,
+        plan: Pruned,
+        is_obsolete: &dyn Fn(&[u8]) -> bool,
+    ) -> Result<J::Summary, PruneRefusal<J::Error>> {
+        self.rewrite_with(|first| first, index, journal, plan, is_obsolete)
+    }
+
+    /// `extend` adds blocks after the plan's first ones.
+    fn rewrite_with<J: Rewrite>(
+        &self,
+        extend: impl FnOnce(BlockStream) -> BlockStream,
+        index: &dyn Index,
+        journal: &J,
         Pruned { mut first, mut keep, is_mended }: Pruned,
         is_obsolete: &dyn Fn(&[u8]) -> bool,
     ) -> Result<J::Summary, PruneRefusal<J::Error>> {
@@ -132,7 +146,7 @@ impl Engine {
             keep.wants_live(index, cid, bytes).unwrap_or(true)
                 && (cid.codec() == Codec::Raw || !is_obsolete(bytes))
         };
-        journal.rewrite(&first, repairs, filter).map_err(PruneRefusal::Journal)
+        journal.rewrite(extend(first.into()), repairs, filter).map_err(PruneRefusal::Journal)
     }
 
     /// The newest checkpoint of this device that may stand for all history below it, or why the

@@ -5,10 +5,10 @@ mod collection;
 mod convergence;
 mod counters;
 mod large_batch;
+mod memory;
 mod pipelining;
 mod random_writes;
 
-use crate::fold::Fold;
 use crate::rewind::REWINDS_MAX;
 use crate::{
     BlockFilter, BlockVisitor, Cut, Engine, EngineError, Journal, JournalError, Opened, PruneHooks,
@@ -96,15 +96,19 @@ impl Rewrite for Shelf {
 
     fn rewrite(
         &self,
-        first: &[Block],
+        first: rhizome_replica::BlockStream,
         _: Mends,
         keep: &mut BlockFilter<'_>,
     ) -> Result<(), Self::Error> {
         if self.full.load(Ordering::Relaxed) {
             return Err("no space left");
         }
+        let declared = (first.count, first.bytes);
+        let first: Vec<Block> = first.blocks.map(Result::unwrap).collect();
+        let bytes = first.iter().map(|block| block.bytes.len() as u64).sum();
+        assert_eq!(declared, (first.len() as u64, bytes));
         let mut blocks = self.blocks.lock().unwrap();
-        let old = std::mem::replace(&mut *blocks, first.to_vec()).into_iter().enumerate();
+        let old = std::mem::replace(&mut *blocks, first).into_iter().enumerate();
         let kept = old.filter(|(n, block)| keep(place(*n, block), &block.cid, &block.bytes));
         blocks.extend(kept.map(|(_, block)| block));
         Ok(())
@@ -187,9 +191,14 @@ impl Device {
     fn try_fold_anew(&mut self) -> Result<(), EngineError> {
         forget(&self.index).unwrap();
         self.engine = open(&self.genesis, &self.keys, &self.index);
-        let (mut fold, blocks) = (Fold::default(), self.shelf.all());
-        self.engine.fold(&mut fold, &self.index, &self.shelf, &blocks, &mut |_, _, _, _| {})?;
-        self.engine.finish_fold(fold, &self.index, &self.shelf)?;
+        let blocks = self.shelf.all();
+        self.engine.fold_all(
+            &self.index,
+            &self.shelf,
+            &blocks,
+            usize::MAX,
+            &mut |_, _, _, _| {},
+        )?;
         self.work(Input::Opened).map(drop)
     }
 }
@@ -261,11 +270,8 @@ fn an_engine_opened_again_or_folded_from_blocks_alone_is_the_same() {
     for stretch in [1, 3, 1_000] {
         let index = MemoryIndex::default();
         let mut folded = open(&device.genesis, &device.keys, &index);
-        let mut fold = Fold::default();
-        for blocks in device.shelf.all().chunks(stretch) {
-            folded.fold(&mut fold, &index, &device.shelf, blocks, &mut |_, _, _, _| {}).unwrap();
-        }
-        folded.finish_fold(fold, &index, &device.shelf).unwrap();
+        let blocks = device.shelf.all();
+        folded.fold_all(&index, &device.shelf, &blocks, stretch, &mut |_, _, _, _| {}).unwrap();
         assert_eq!(folded.replica().applied(), applied, "in stretches of {stretch}");
         assert_eq!(rows(&index), rows(&device.index), "in stretches of {stretch}");
     }

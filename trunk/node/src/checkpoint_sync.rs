@@ -6,10 +6,12 @@
 //! - `start`: the attempt that precedes a new device's first sync session
 //! - `backfill`: the background download of the history
 //! - `on_demand`: the same download when the user asks for pruned history
+//! - `reread`: streaming that history from its file into the journal
 //! - `spool`: the file that holds the downloaded history until it is complete
 
 mod backfill;
 mod on_demand;
+mod reread;
 mod source;
 mod spool;
 mod start;

@@ -3,6 +3,7 @@
 //! In this folder:
 //!
 //! - `open`: opening one: its store, its index, the replay of what the index lacks, its actor
+//! - `replay`: streaming the segments into the index
 //! - `copied`: noticing that its folder is a copy
 //! - `close`: closing one while the pod goes on
 //! - `actor`: does what is asked of the replica, batch by batch
@@ -40,6 +41,7 @@ pub mod packs;
 pub mod pins;
 pub mod rebuild;
 pub mod repair;
+mod replay;
 pub mod resilient_index;
 pub mod salvage;
 pub(crate) mod scan_cache;

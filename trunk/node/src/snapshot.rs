@@ -10,6 +10,7 @@
 //! - `detached`: one that exists only in a backup
 //! - `health`: warnings about limits and failed automatic checkpoints
 //! - `retention`: checkpoints that are cut by themselves, and history that is dropped below them
+//! - `source`: streaming the documents of one moment as encrypted blocks
 //! - `scheduled_prune`: the stored delay before an automatic prune
 
 mod cutting;
@@ -17,6 +18,7 @@ pub mod detached;
 pub mod health;
 pub mod retention;
 pub(crate) mod scheduled_prune;
+mod source;
 
 use crate::Caller;
 use crate::api_error;

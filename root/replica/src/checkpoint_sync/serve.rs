@@ -22,7 +22,7 @@ pub(crate) const RESPONSE_BYTES: usize = 1 << 20;
 pub struct OfferPolicy {
     /// A shorter history replays in a fraction of a second.
     pub history_bytes_min: u64,
-    /// A backfill holds the history in memory, whereas a sync session streams it.
+    /// A backfill needs temporary disk space for the history and a second index.
     pub history_bytes_max: u64,
     /// The checkpoint is an extra download, so the history must be this many times as large.
     pub checkpoint_multiple_min: u64,

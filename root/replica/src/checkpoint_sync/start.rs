@@ -3,18 +3,38 @@
 
 use crate::checkpoint_sync::{Backfill, CertifiedCheckpoint, Offer};
 use crate::checkpoints::hand_out::checkpoint_base;
-use crate::{Access, Base, Manifest, Membership, Order, ReplicaKeys, Result, rows};
-use rhizome_block::{Block, Cid, Codec};
+use crate::{Access, Base, BlockStream, Manifest, Membership, Order, ReplicaKeys, Result, rows};
+use rhizome_block::{Block, Cid, Codec, peek_kind};
 use rhizome_cluster::Certificate;
 use rhizome_log::Index;
 
 /// The verified history before the checkpoint at which a journal starts.
-#[derive(Clone, Debug)]
 pub struct History {
     /// The checkpoint, and where the history starts.
     pub offer: Offer,
     /// The blocks from [`Backfill::take`], in their order.
-    pub blocks: Vec<Block>,
+    pub blocks: BlockStream,
+}
+
+impl History {
+    /// `prefix`, which starts with a control record, followed by this history.
+    #[must_use]
+    pub fn after(self, prefix: BlockStream) -> BlockStream {
+        // A replay holds back the newest entries until the next entry or control record. Repeating
+        // a record after the order spares it from folding their events twice, first as pending.
+        let (mut first, mut rest) = (prefix.blocks.peekable(), self.blocks.blocks.peekable());
+        let mut record = first.peek().and_then(|block| block.as_ref().ok().cloned());
+        let count = prefix.count + self.blocks.count + u64::from(record.is_some());
+        let repeated = record.as_ref().map_or(0, |block| block.bytes.len() as u64);
+        let history = std::iter::from_fn(move || {
+            let is_event = |block: &Block| peek_kind(&block.bytes) == Some("event");
+            let due =
+                record.take_if(|_| rest.peek().is_none_or(|it| it.as_ref().is_ok_and(is_event)));
+            due.map(Ok).or_else(|| rest.next())
+        });
+        let bytes = prefix.bytes + self.blocks.bytes + repeated;
+        BlockStream { count, bytes, blocks: Box::new(first.chain(history)) }
+    }
 }
 
 impl CertifiedCheckpoint {

@@ -12,6 +12,7 @@ use rhizome_block::{
 use rhizome_log::{BlockLocation, Gap, Spot};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::convert::Infallible;
 
 const VERSION: u8 = 1;
 
@@ -124,6 +125,12 @@ impl Mends {
         }
     }
 
+    /// Whether the blocks that were met need [`Self::seek`].
+    #[must_use]
+    pub fn must_seek(&self) -> bool {
+        !self.apart.is_empty() || !self.due.is_empty()
+    }
+
     /// Looks at a block for the second time.
     pub fn seek(&mut self, location: BlockLocation, cid: &Cid) {
         self.apart.extend(self.due.drain(..));
@@ -159,41 +166,71 @@ impl Mends {
 /// it; otherwise it belongs in front of everything.
 #[must_use]
 pub fn arranged(blocks: Vec<Stored>, begin: Spot, known: bool) -> Vec<Stored> {
-    let mends = Mends::of(&blocks);
-    let passed = mends.passed();
-    if passed.is_empty() {
-        return blocks;
-    }
-    let copies = mends.copies().into_iter().enumerate();
-    let belongs: BTreeMap<Spot, (Spot, usize)> =
-        copies.map(|(rank, (spot, lies, _))| (lies.into(), (spot, rank + 1))).gather();
-    // Place and rank there of each block; nothing for one that is not folded.
-    let order = |here: Spot| match belongs.get(&here) {
-        Some((spot, _)) if *spot < begin && known => None,
-        Some((spot, rank)) => Some(((*spot).max(begin), *rank)),
-        None if passed.contains(&here) => None,
-        None => Some((here, 0)),
+    let mut arrangement = Arrangement::new(&Mends::of(&blocks), begin, known);
+    let (passed, rest): (Vec<Stored>, Vec<Stored>) =
+        blocks.into_iter().partition(|(location, ..)| arrangement.skips(*location));
+    let read = &mut |location, _: &Cid| {
+        let at = passed.partition_point(|(other, ..)| *other < location);
+        Ok::<_, Infallible>(passed[at].2.clone())
     };
-    let mut arranged = Vec::with_capacity(blocks.len());
-    for (location, cid, bytes) in blocks {
-        if let Some(order) = order(location.into()) {
-            arranged.push((order, (kept_location(location, order, &cid, &bytes), cid, bytes)));
+    let mut arranged = Vec::with_capacity(rest.len());
+    for next in rest.into_iter().map(Some).chain([None]) {
+        while let Ok(Some(copy)) = arrangement.copy_before(next.as_ref().map(|it| it.0), read) {
+            arranged.push(copy);
         }
+        arranged.extend(next);
     }
-    arranged.shared_sort_by_key(|(order, _)| *order);
-    arranged.into_iter().map(|(_, block)| block).collect()
+    arranged
+}
+
+/// [`arranged`] for a driver that streams the blocks.
+pub struct Arrangement {
+    /// The remaining copies: where each belongs, and where it is stored.
+    copies: std::vec::IntoIter<(Spot, BlockLocation, Cid)>,
+    passed: BTreeSet<Spot>,
+    begin: Spot,
+}
+
+impl Arrangement {
+    /// `mends` has seen all blocks from `begin` on. See [`arranged`] for `known`.
+    #[must_use]
+    pub fn new(mends: &Mends, begin: Spot, known: bool) -> Self {
+        let mut copies = mends.copies();
+        copies.retain(|(spot, ..)| *spot >= begin || !known);
+        Self { copies: copies.into_iter(), passed: mends.passed(), begin }
+    }
+
+    /// Whether the block at `location` is folded elsewhere or not at all.
+    #[must_use]
+    pub fn skips(&self, location: BlockLocation) -> bool {
+        self.passed.contains(&location.into())
+    }
+
+    /// The next copy to fold before the block at `next`, or before the end.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `read` does.
+    pub fn copy_before<E>(
+        &mut self,
+        next: Option<BlockLocation>,
+        read: &mut impl FnMut(BlockLocation, &Cid) -> Result<Vec<u8>, E>,
+    ) -> Result<Option<Stored>, E> {
+        let Some(&(spot, location, cid)) = self.copies.as_slice().first() else { return Ok(None) };
+        let spot = spot.max(self.begin);
+        if next.is_some_and(|next| spot >= next.into()) {
+            return Ok(None);
+        }
+        let bytes = read(location, &cid)?;
+        self.copies.next();
+        Ok(Some((kept_location(location, spot, &cid, &bytes), cid, bytes)))
+    }
 }
 
 /// Records of voters are read from the index in the order of their places, and never from there.
 /// The rows of discard records also keep the position at which the record belongs.
-fn kept_location(
-    location: BlockLocation,
-    (spot, rank): (Spot, usize),
-    cid: &Cid,
-    bytes: &[u8],
-) -> BlockLocation {
-    let keeps_spot = rank > 0
-        && cid.codec() == Codec::DagCbor
+fn kept_location(location: BlockLocation, spot: Spot, cid: &Cid, bytes: &[u8]) -> BlockLocation {
+    let keeps_spot = cid.codec() == Codec::DagCbor
         && peek_kind(bytes).is_some_and(|kind| kind.starts_with("raft-") || kind == "discard");
     if keeps_spot {
         BlockLocation { segment: spot.segment, offset: spot.offset, ..location }

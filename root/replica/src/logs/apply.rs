@@ -170,6 +170,11 @@ impl Logs {
     pub(crate) fn undelivered(&self) -> usize {
         self.fresh.len()
     }
+
+    /// The size of those events.
+    pub(crate) fn undelivered_bytes(&self) -> usize {
+        self.fresh.iter().map(|event| event.body.len()).sum()
+    }
 }
 
 fn deps_of(access: &Access, ready: Ready) -> Result<Vec<Dep>> {

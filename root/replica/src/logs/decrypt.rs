@@ -106,14 +106,16 @@ impl Logs {
         self.fresh.push(OpenEvent { id, log, seq, app, hlc, clock, knows, schema, body });
     }
 
-    /// Reads and opens the events that waited for other logs of their app.
+    /// Reads and opens the events that waited for other logs of their app, up to `bytes_max`.
     pub(crate) fn open_waiting(
         &mut self,
         keys: &mut ReplicaKeys,
         members: &Membership,
         forks: &Forks,
         access: &mut Access,
+        bytes_max: usize,
     ) -> Result<()> {
+        self.is_opening = false;
         if !keys.can_read() {
             return Ok(());
         }
@@ -121,11 +123,18 @@ impl Logs {
         let tags: BTreeSet<LogTag> = behind.map(|(log, _)| log.tag).gather();
         let logs: Vec<LogId> =
             tags.iter().filter_map(|tag| self.tags.get(tag)).flatten().copied().collect();
+        let (mut counted, mut bytes) = (self.fresh.len(), 0);
         loop {
             let mut moved = false;
             for log in &logs {
                 while self.open_from_disk(keys, members, forks, access, *log)? {
                     moved = true;
+                    bytes += self.fresh.get(counted).map_or(0, |event| event.body.len());
+                    counted = self.fresh.len();
+                    if bytes >= bytes_max {
+                        self.is_opening = true;
+                        return Ok(());
+                    }
                 }
             }
             if !moved {
@@ -232,9 +241,10 @@ impl Logs {
         members: &Membership,
         forks: &Forks,
         access: &mut Access,
+        bytes_max: usize,
     ) -> Result<()> {
         self.waits_for_copy = false;
-        self.open_waiting(keys, members, forks, access)
+        self.open_waiting(keys, members, forks, access, bytes_max)
     }
 }
 

@@ -27,7 +27,11 @@ impl Logs {
         access: &Access,
     ) -> Result<Vec<(DeviceId, Ready)>> {
         let mut found = Vec::new();
-        if !keys.can_read() || self.waits_for_copy || !self.all_committed(members, order) {
+        if !keys.can_read()
+            || self.waits_for_copy
+            || self.is_opening
+            || !self.all_committed(members, order)
+        {
             return Ok(found);
         }
         for waiting in self.cursors.stuck() {

@@ -91,6 +91,12 @@ impl VerifiedRun {
     pub fn events(&self) -> usize {
         self.run.events()
     }
+
+    /// The size of their bodies.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        self.run.bytes()
+    }
 }
 
 /// The decrypted payloads, then `None` without end. A control record can replace an epoch's

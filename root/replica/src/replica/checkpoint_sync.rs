@@ -6,14 +6,13 @@ use crate::checkpoint_sync::serve::{
 };
 use crate::checkpoint_sync::start::{backfill, base_of, is_certified};
 use crate::checkpoint_sync::{
-    Backfill, CertifiedCheckpoint, History, Offer, OfferPolicy, Request, Response,
+    Backfill, CertifiedCheckpoint, Offer, OfferPolicy, Request, Response,
 };
 use crate::checkpoints::prune::{control_blocks, journal_prefix, stored_base};
 use crate::rows::{self, BlockRow};
 use crate::{
     Access, Base, JournalBase, JournalStart, Manifest, PinPurpose, Pruned, Replica, Result,
 };
-use rhizome_block::{Block, peek_kind};
 use rhizome_cluster::Certificate;
 use rhizome_identity::DeviceId;
 use std::ops::Range;
@@ -185,19 +184,15 @@ impl Replica {
         backfill(&self.keys, &self.members, access, offer)
     }
 
-    /// The journal with `history` in place of its base. `None` if that history is not wanted, or
-    /// the checkpoint at its start is incomplete.
+    /// The journal without its base, for the offered history to follow its first blocks. `None` if
+    /// that history is not wanted, or the checkpoint at its start is incomplete.
     ///
     /// # Errors
     ///
     /// Fails if the index or the journal cannot be read.
-    pub fn backfilled(
-        &self,
-        access: &Access,
-        History { offer, mut blocks }: History,
-    ) -> Result<Option<Pruned>> {
+    pub fn backfilled(&self, access: &Access, offer: &Offer) -> Result<Option<Pruned>> {
         let Self { keys, members, .. } = self;
-        let Some(base) = stored_base(access)?.filter(|_| self.wants_history(&offer)) else {
+        let Some(base) = stored_base(access)?.filter(|_| self.wants_history(offer)) else {
             return Ok(None);
         };
         let front = match &offer.origin {
@@ -207,17 +202,11 @@ impl Replica {
                 None => None,
             },
         };
-        let Some(mut first) = front else { return Ok(None) };
+        let Some(first) = front else { return Ok(None) };
         let mut plan = self.unpruned(access)?;
         let replaced = base.journal_blocks();
         let replaced = replaced.iter().chain(&first).map(|block| block.cid);
         plan.keep.omit(replaced.chain([offer.checkpoint.certificate.block().cid]));
-        // A replay holds back the newest entries until the next entry or control record. Repeating
-        // a record after the order spares it from folding their events twice, first as pending.
-        let is_event = |block: &Block| peek_kind(&block.bytes) == Some("event");
-        let events = blocks.split_off(blocks.iter().position(is_event).unwrap_or(blocks.len()));
-        blocks.extend(first.first().cloned());
-        first.extend(blocks.into_iter().chain(events));
         Ok(Some(Pruned { first, ..plan }))
     }
 }

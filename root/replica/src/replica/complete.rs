@@ -149,12 +149,20 @@ impl Replica {
 
     /// Delivers the events that this batch decrypted or applied.
     pub(super) fn deliver(&mut self, io: &mut Io) -> Result<()> {
-        self.logs.retry_opening(&mut self.keys, &self.members, &self.forks, io.access)?;
+        let bytes_max = self.order.slice_bytes_max();
+        self.logs.retry_opening(
+            &mut self.keys,
+            &self.members,
+            &self.forks,
+            io.access,
+            bytes_max,
+        )?;
         let head = self.members.control().head();
         let ready = self.apply_order(io)?;
         if head != self.members.control().head() {
             // The order chose another branch, on which fewer dependencies may be awaited.
-            self.logs.open_waiting(&mut self.keys, &self.members, &self.forks, io.access)?;
+            let Self { keys, members, logs, forks, .. } = self;
+            logs.open_waiting(keys, members, forks, io.access, usize::MAX)?;
         }
         let deliveries =
             self.logs.take_deliveries(&mut self.keys, &self.members, io.access, &ready)?;

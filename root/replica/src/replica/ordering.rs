@@ -284,7 +284,11 @@ impl Replica {
     /// that took effect.
     pub(super) fn apply_order(&mut self, io: &mut Io) -> Result<Vec<(Ready, Position)>> {
         let mut ready = Vec::new();
-        self.order.begin_slice();
+        self.order.begin_slice(self.logs.is_opening());
+        if self.logs.is_opening() {
+            // An event must be delivered before it takes effect.
+            return Ok(ready);
+        }
         if self.logs.waits_for_copy() || self.order.lacks_base_record(&self.members) {
             // What takes effect depends on the order alone, not on which disk is damaged.
             return Ok(ready);
@@ -308,7 +312,7 @@ impl Replica {
                 break;
             }
             if !self.may_apply(io, &row.body)?
-                || self.order.ends_slice(ready.len(), self.logs.undelivered())
+                || self.order.ends_slice(&self.logs, io.access, &ready)?
             {
                 break;
             }
@@ -486,10 +490,10 @@ impl Replica {
     }
 
     /// Stops applying the order after the entry that commits `events_max` events of earlier
-    /// batches. The driver must then check [`Self::has_backlog`] after each batch, and must not
-    /// replay blocks with this replica any more.
+    /// batches, or [`crate::slice_bytes`] of them. The driver must then check [`Self::has_backlog`]
+    /// after each batch, and must not replay blocks with this replica any more.
     pub const fn apply_in_slices(&mut self, events_max: usize) {
-        self.order.apply_in_slices(events_max);
+        self.order.limit_slices(Some(events_max));
     }
 
     /// Whether the driver must step [`crate::Input::Resume`] to apply the next slice. Other inputs

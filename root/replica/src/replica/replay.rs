@@ -33,6 +33,17 @@ pub struct Replay {
     effects: Vec<Effect>,
 }
 
+/// The step of a replay that [`Replica::replay_slice`] precedes.
+#[derive(Clone, Copy)]
+pub enum Upcoming<'a> {
+    /// The control record with these bytes.
+    Control(&'a [u8]),
+    /// The end of a chunk.
+    ChunkEnd,
+    /// The end of the replay.
+    End,
+}
+
 /// The newest entries, which later blocks may show to be leftovers: any part of an unacknowledged
 /// batch may have reached the disk, and its positions are assigned again.
 #[derive(Default)]
@@ -126,6 +137,47 @@ impl Replica {
             _ => {}
         }
         staged.map_or(Ok(()), |staged| self.note(access, staged, location, location, &mut news))
+    }
+
+    /// Applies one slice of the backlog that the `upcoming` step would apply at once. Returns the
+    /// effects so far if more is left: the driver then delivers them and calls this again.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index or the journal cannot be read.
+    pub fn replay_slice(
+        &mut self,
+        access: &mut Access,
+        replay: &mut Replay,
+        upcoming: Upcoming<'_>,
+        events_max: usize,
+    ) -> Result<Option<Vec<Effect>>> {
+        let applies = match upcoming {
+            Upcoming::Control(bytes) => {
+                matches!(self.members.parse_record(bytes), ParsedRecord::Record(_))
+            }
+            Upcoming::ChunkEnd => true,
+            Upcoming::End => replay.returned.is_empty() && !planted(Bug::FoldForgetsOrder),
+        };
+        if !applies || self.order.is_rewinding() {
+            return Ok(None);
+        }
+        if !matches!(upcoming, Upcoming::ChunkEnd) {
+            if self.is_left_over(&replay.order) {
+                return Ok(None);
+            }
+            self.settle_order(access, &mut replay.order, &mut News::default())?;
+            self.order.set_chain(Chain::from(self.order.end()));
+        }
+        let limit = self.order.limit_slices(Some(events_max));
+        let delivered = self.deliver(&mut Io::new(access, &mut replay.effects));
+        self.order.limit_slices(limit);
+        delivered?;
+        if !self.order.has_backlog() {
+            return Ok(None);
+        }
+        self.write_rows(access);
+        Ok(Some(std::mem::take(&mut replay.effects)))
     }
 
     fn replay_certificate(

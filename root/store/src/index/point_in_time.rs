@@ -36,6 +36,7 @@ pub struct PointInTime<'a> {
 }
 
 /// The moment of a [`PointInTime`] without its index, so that another thread can read at it.
+#[derive(Clone)]
 pub struct Moment(Arc<Undo>);
 
 /// The rows that were replaced since one reader began.

@@ -11,8 +11,8 @@
 
 use super::layout::{self, Layout, SetAside};
 use super::scan::scan_closed;
-use super::{Damage, DamageKind, Mark, Report, Section, Segments, StoreError};
-use super::{car, check_sizes, read, refusal, repair};
+use super::{Damage, DamageKind, Front, Mark, Report, Segments, StoreError};
+use super::{car, read, refusal, repair};
 use crate::{BlockLocation, Disk};
 use rhizome_block::Cid;
 use rhizome_log::{Gap, Spot};
@@ -136,19 +136,10 @@ fn missing(error: io::Error, mark: Mark) -> CompactError {
     CompactError::Damaged { damage }
 }
 
-/// Checks that blocks that are to stand in front are what their names say.
-pub(crate) fn check_first(first: &[Section<'_>]) -> Result<(), StoreError> {
-    check_sizes(first)?;
-    match first.iter().find(|section| !section.cid.names(section.bytes)) {
-        None => Ok(()),
-        Some(section) => Err(StoreError::Misnamed { cid: section.cid }),
-    }
-}
-
 impl Segments {
     /// Ends the active segment and sets numbers aside for all that is there and `first`: the next
     /// write goes behind them.
-    pub(crate) fn end_active(&mut self, first: &[Section<'_>]) -> Result<Ended, CompactError> {
+    pub(crate) fn end_active(&mut self, first: &Front<'_>) -> Result<Ended, CompactError> {
         self.check_alive()?;
         self.trim()?;
         let mut ended = Ended {
@@ -163,8 +154,7 @@ impl Segments {
             bytes += len.map_err(|error| missing(error, mark))?;
         }
         ended.bytes = bytes;
-        let sections = first.iter().map(|one| (one.bytes.len() + car::HEAD_BYTES_MAX) as u64);
-        let set_aside = self.numbers_for(bytes + sections.sum::<u64>());
+        let set_aside = self.numbers_for(bytes + first.stored_bytes());
         let set_aside =
             set_aside.ok_or_else(|| refusal(io::Error::other("segment numbers are exhausted")))?;
         ended.set_aside = set_aside;
@@ -217,7 +207,7 @@ pub(crate) fn rewrite(
     disk: &dyn Disk,
     segment_bytes_max: u64,
     ended: Ended,
-    first: &[Section<'_>],
+    first: Front<'_>,
     mended: &Mended,
     keep: &mut dyn FnMut(BlockLocation, &Cid, &[u8]) -> bool,
 ) -> Result<Rewritten, CompactError> {
@@ -253,13 +243,13 @@ pub(crate) fn rewrite(
 fn copy(
     disk: &dyn Disk,
     ended: &Ended,
-    first: &[Section<'_>],
+    mut first: Front<'_>,
     mended: &Mended,
     keep: &mut dyn FnMut(BlockLocation, &Cid, &[u8]) -> bool,
     output: &mut Output<'_>,
 ) -> Result<(u64, u64), CompactError> {
-    for section in first {
-        output.put(&section.cid, section.bytes).map_err(refusal)?;
+    while let Some(block) = first.next_block()? {
+        output.put(&block.cid, &block.bytes).map_err(refusal)?;
     }
     let (copies, passed) = (mended.copies.iter().copied().collect(), &mended.passed);
     let mut taking = Taking { disk, copies, passed, keep, output, kept: 0, dropped: 0 };

@@ -1,8 +1,8 @@
 //! Compaction in separate steps, so that the caller can index the new segments before they count.
 
 use super::Store;
-use crate::segments::{Rewritten, check_first, remove, rewrite};
-use crate::{BlockLocation, CompactError, Compacted, Mended, Section, StoreError};
+use crate::segments::{Rewritten, remove, rewrite};
+use crate::{BlockLocation, CompactError, Compacted, Front, Mended, StoreError};
 use rhizome_block::Cid;
 use std::sync::{Arc, PoisonError};
 
@@ -23,12 +23,11 @@ impl Store {
     /// Fails, leaving the store unchanged, on a disk error or on unrepaired corruption.
     pub fn prepare_compaction(
         &self,
-        first: &[Section<'_>],
+        first: Front<'_>,
         mended: &Mended,
         keep: &mut dyn FnMut(BlockLocation, &Cid, &[u8]) -> bool,
     ) -> Result<PreparedCompaction, CompactError> {
-        check_first(first)?;
-        let ended = self.change(|segments| segments.end_active(first))?;
+        let ended = self.change(|segments| segments.end_active(&first))?;
         let limit = self.shared.segment_bytes_max;
         let rewritten = rewrite(&*self.shared.disk, limit, ended, first, mended, keep)?;
         Ok(PreparedCompaction { store: self.clone(), obsolete: rewritten.names(), rewritten })

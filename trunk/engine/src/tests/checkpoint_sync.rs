@@ -127,7 +127,7 @@ impl Device {
         }
         let (done, total) = backfill.progress();
         assert!(done == total && total > 0, "{done} of {total}");
-        let history = History { offer: offer.clone(), blocks };
+        let history = History { offer: offer.clone(), blocks: blocks.into() };
         self.engine.add_history(&self.index, &self.shelf, history).unwrap().unwrap();
         self.fold_anew();
         assert!(!self.engine.replica().wants_history(offer));

@@ -1,16 +1,14 @@
 //! Fetches the history before a new device's checkpoint, and adds it to the journal.
 
+use super::reread::{self, Tally};
 use super::source::{Source, SyncError};
 use super::spool::{self, Spool};
 use crate::identity::actor::PruneOutcome;
 use crate::peers::session;
 use crate::{Handle, Identity};
-use rhizome_block::Block;
 use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_net::Link;
-use rhizome_replica::checkpoint_sync::{
-    Backfill, BackfillError, History, Offer, OfferPolicy, Response,
-};
+use rhizome_replica::checkpoint_sync::{Backfill, BackfillError, Offer, OfferPolicy, Response};
 use rhizome_replica::{CloseReason, Command, Replica};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -174,7 +172,8 @@ pub(super) async fn add_history(
     let offered = offer.clone();
     let backfill = handle.look(move |replica, access| replica.backfill(access, &offered)).await??;
     let backfill = backfill.ok_or(SyncError::Invalid)?;
-    let mut download = Download { handle, backfill, blocks: Vec::new(), bytes: 0, progress };
+    let mut download =
+        Download { handle, backfill: backfill.clone(), tally: Tally::default(), progress };
     while let Some(response) = block_in_place(|| spool.next_response())? {
         if download.take(response).await.is_err() {
             break;
@@ -190,26 +189,26 @@ pub(super) async fn add_history(
         taken?;
         block_in_place(|| spool.append(&frame))?;
     }
-    match handle.add_history(History { offer: offer.clone(), blocks: download.blocks }).await? {
+    let history = reread::history(offer.clone(), spool, backfill, download.tally)?;
+    match handle.add_history(history).await? {
         PruneOutcome::Pruned(_) => Ok(download.backfill.progress().1),
         PruneOutcome::Refused(why) => Err(SyncError::Rewrite(why.to_string())),
         outcome => Err(SyncError::Rewrite(format!("{outcome:?}"))),
     }
 }
 
-/// The verified part of the history, in memory.
+/// Verifies the responses. Only the spool keeps them.
 struct Download<'a> {
     handle: &'a Handle,
     backfill: Backfill,
-    blocks: Vec<Block>,
-    bytes: u64,
+    tally: Tally,
     progress: Progress<'a>,
 }
 
 impl Download<'_> {
     async fn take(&mut self, response: Response) -> Result<(), SyncError> {
         // The offer's limit counts only events; signatures and the order can add as much again.
-        if self.bytes > 2 * OfferPolicy::default().history_bytes_max {
+        if self.tally.bytes() > 2 * OfferPolicy::default().history_bytes_max {
             return Err(SyncError::TooLarge);
         }
         if let Response::Order { certificate, .. } = &response {
@@ -219,8 +218,7 @@ impl Download<'_> {
             }
         }
         let blocks = block_in_place(|| self.backfill.take(response))?;
-        self.bytes += blocks.iter().map(|block| block.bytes.len() as u64).sum::<u64>();
-        self.blocks.extend(blocks);
+        self.tally.add(&blocks);
         let (done, total) = self.backfill.progress();
         (self.progress)(done, total);
         Ok(())

@@ -27,7 +27,7 @@ pub(super) enum SyncError {
     Disconnected,
     #[error("the peer sent an invalid response")]
     Invalid,
-    #[error("the history is too large to verify in memory")]
+    #[error("the history is too large for one download")]
     TooLarge,
     #[error(transparent)]
     Frame(#[from] MessageError),

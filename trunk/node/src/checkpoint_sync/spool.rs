@@ -85,6 +85,11 @@ impl Spool {
         self.file.seek(SeekFrom::End(0)).map(drop)
     }
 
+    /// Moves back to the first response.
+    pub(super) fn rewind(&mut self) -> io::Result<()> {
+        self.file.seek(SeekFrom::Start(self.offer_end)).map(drop)
+    }
+
     /// Removes all responses.
     pub(super) fn clear(&mut self) -> io::Result<()> {
         self.valid_end = self.offer_end;

@@ -102,6 +102,8 @@ pub struct Parts {
     pub journal: Segments,
     /// Opens the engine anew, after the disk failed.
     pub reopen: Reopen,
+    /// The folder for temporary indexes.
+    pub scratch: std::path::PathBuf,
 }
 
 /// Opens an engine from the rows of its index and what the segments hold beyond it.
@@ -224,7 +226,7 @@ pub fn start(parts: Parts, sync: CheckpointSync, tasks: &crate::Tasks) -> (Handl
     let (notices, heard) = notices();
     let shown = ResilientIndex::new(Arc::clone(&parts.index), parts.renewal.is_some());
     let (shown, sealer) = (Arc::new(shown), Sealer::new(ask.downgrade(), tasks.clone()));
-    let pruner = Pruner::new(ask.downgrade());
+    let pruner = Pruner::new(ask.downgrade(), parts.scratch);
     let handle = Handle {
         identity: parts.identity,
         device: parts.engine.replica().device(),

@@ -6,8 +6,8 @@ use rhizome_block::{Block, Cid};
 use rhizome_engine::{Appending, BlockFilter, BlockVisitor, Journal, JournalError, Rewrite};
 use rhizome_home::error_chain::error_chain;
 use rhizome_log::{BlockLocation, Blocks, Gap, ReadError};
-use rhizome_replica::Mends;
-use rhizome_store::{CompactError, Compacted, Damage, Mark, Mended, Section, Store};
+use rhizome_replica::{BlockStream, Mends};
+use rhizome_store::{CompactError, Compacted, Damage, Front, Mark, Mended, Section, Store};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -107,13 +107,13 @@ impl Rewrite for Segments {
 
     fn rewrite(
         &self,
-        first: &[Block],
+        first: BlockStream,
         repairs: Mends,
         keep: &mut BlockFilter<'_>,
     ) -> Result<Compacted, CompactError> {
         let mended =
             Mended { copies: repairs.copies(), passed: repairs.passed(), gaps: repairs.gaps };
-        self.store.compact_mended(&sections(first), &mended, keep)
+        self.store.compact_mended(Front::new(first.count, first.bytes, first.blocks), &mended, keep)
     }
 }
 

@@ -10,19 +10,17 @@ use crate::identity::facts::FactsCache;
 use crate::identity::journal::{Fence, Segments};
 use crate::identity::notices::NoticeReceiver;
 use crate::identity::repair::NEVER_WHOLE_MS;
+use crate::identity::replay::Tail;
 use crate::identity::resilient_index::{INDEX_DESCRIPTORS, Renewal, Shelf};
 use crate::identity::shared_index::SharedIndex;
 use crate::peers::inflow::Inflow;
 use crate::quota::Quota;
-use rhizome_block::{Cid, Codec, peek_kind};
 use rhizome_engine::{Engine, EngineError, forget};
 use rhizome_home::clock;
 use rhizome_home::{HomeError, IdentityHome, IdentityMeta};
 use rhizome_identity::{DeviceId, Genesis};
-use rhizome_log::{BlockLocation, Index, IndexError, Spot, WriteBatch};
-use rhizome_replica::{
-    Access, Mend, Mends, Replica, ReplicaError, ReplicaKeys, Stored, arranged, space,
-};
+use rhizome_log::{Index, IndexError, WriteBatch};
+use rhizome_replica::{ReplicaError, ReplicaKeys, space};
 use rhizome_store::{
     Arrival, Disk, FlushIndex, FolderError, Mark, OpenError, Report, SegmentsConfig, Store,
     StoreFolder,
@@ -34,8 +32,8 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use tokio::sync::{Notify, Semaphore};
 
-/// Blocks replayed between two writes of the index, so that a long replay needs little memory.
-const REPLAY_STRETCH: usize = 4096;
+/// Holds temporary indexes, within the index folder.
+const SCRATCH_FOLDER: &str = "scratch";
 
 /// How often an index may fail while an identity is opened: the first time it is opened again, then
 /// built anew.
@@ -167,7 +165,7 @@ fn open_over(
     let Segmented { journal, report, blocks, had_damage } =
         open_segments(&folder, disk, since, &fence, hosted)?;
     match Some(blocks).filter(|_| !report.restarted) {
-        Some(blocks) => fold(blocks, since, &*index, &mut engine, &journal)?,
+        Some(blocks) => blocks.fold(since, &*index, &mut engine, &journal)?,
         None => engine = opened(&home, hosted, &*index, &journal)?,
     }
     engine.rewind_to_end(&*index, || opened(&home, hosted, &*index, &journal))?;
@@ -178,7 +176,8 @@ fn open_over(
     let reopen = start_writing(&mut engine, (&home, &meta), arrival, hosted);
     note_begun(&home, &meta, &*index)?;
     let checkpoint_sync = CheckpointSync::open(&home, engine.replica());
-    let parts = Parts { identity, engine, index, renewal, journal, reopen };
+    let scratch = folder.index_path().join(SCRATCH_FOLDER);
+    let parts = Parts { identity, engine, index, renewal, journal, reopen, scratch };
     let (handle, notices) = actor::start(parts, checkpoint_sync, tasks);
     handle.refuse_writes(meta.adopted_by.is_some());
     let open = Arc::new(Identity {
@@ -356,14 +355,14 @@ fn opened(
     let genesis = home.genesis().map_err(gone)?;
     let keys = keys_of(home, &genesis, hosted).map_err(gone)?;
     let mut engine = Engine::open(keys, genesis, index)?;
-    let mut found = Found::default();
+    let mut found = Tail::default();
     let visited = journal.store().visit_from(since.unwrap_or_default(), &mut |p, cid, bytes| {
         found.take(p, cid, bytes);
     });
     let (_, mut report) =
         visited.map_err(|error| ReplicaError::Open { what: error.to_string() })?;
-    forget_mended(&mut report, &found.blocks);
-    fold(found.blocks, since, index, &mut engine, journal)?;
+    found.forget_mended(&mut report);
+    found.fold(since, index, &mut engine, journal)?;
     if engine.replica().missing_tail_row().is_none() {
         take_care(&mut engine, index, home, &report, false)?;
     }
@@ -388,32 +387,12 @@ fn keys_of(home: &IdentityHome, genesis: &Genesis, hosted: bool) -> Result<Repli
     })
 }
 
-/// Blocks in the order of the segments, without the bytes that no fold reads: attachments and
-/// checkpoints may be larger than the memory.
-#[derive(Default)]
-struct Found {
-    blocks: Vec<Stored>,
-    /// What was repaired so far: copies of it follow.
-    mended: BTreeSet<Cid>,
-}
-
-impl Found {
-    fn take(&mut self, place: BlockLocation, cid: Cid, bytes: &[u8]) {
-        let of_event =
-            self.blocks.last().is_some_and(|(_, _, header)| peek_kind(header) == Some("event"));
-        let copies = Mend::of(&cid, bytes).into_iter().flat_map(|mend| mend.blocks);
-        self.mended.extend(copies.map(|moved| moved.cid));
-        let is_read = cid.codec() != Codec::Raw || of_event || self.mended.contains(&cid);
-        self.blocks.push((place, cid, if is_read { bytes.to_vec() } else { Vec::new() }));
-    }
-}
-
 /// Segments that are open, and what was read of them.
 struct Segmented {
     journal: Segments,
     /// Without damage that is mended.
     report: Report,
-    blocks: Vec<Stored>,
+    blocks: Tail,
     /// Whether there was any, mended or not.
     had_damage: bool,
 }
@@ -430,43 +409,14 @@ fn open_segments(
         Some(disk) => Arc::clone(disk),
         None => Arc::new(folder.segments_disk()?),
     };
-    let mut found = Found::default();
+    let mut found = Tail::default();
     let (store, mut report) =
         Store::open(disk, SegmentsConfig::default(), since, &mut |place, cid, bytes| {
             found.take(place, cid, bytes);
         })?;
     let (journal, had_damage) = (Segments::new(store, fence.clone()), report.damages_count > 0);
-    forget_mended(&mut report, &found.blocks);
+    found.forget_mended(&mut report);
     // A host has no documents to apply during a sync.
     let journal = if hosted { journal } else { journal.with_overlapped_syncs() };
-    Ok(Segmented { journal, report, blocks: found.blocks, had_damage })
-}
-
-/// Damage of which good copies were appended since is none.
-fn forget_mended(report: &mut Report, blocks: &[Stored]) {
-    if report.damages.is_empty() {
-        return;
-    }
-    let (mended, before) = (Mends::of(blocks).gaps, report.damages.len());
-    report.damages.retain(|damage| !mended.contains(&damage.gap()));
-    report.damages_count -= (before - report.damages.len()) as u64;
-}
-
-/// Folds blocks behind the mark of an index into it.
-fn fold(
-    blocks: Vec<Stored>,
-    since: Option<Mark>,
-    index: &dyn Index,
-    engine: &mut Engine,
-    journal: &Segments,
-) -> Result<(), EngineError> {
-    let begin = since.unwrap_or_else(|| journal.store().start());
-    let begin = Spot { segment: begin.segment, offset: begin.offset };
-    let blocks = arranged(blocks, begin, since.is_some());
-    engine.fold_all(index, journal, &blocks, REPLAY_STRETCH, &mut fold_others)
-}
-
-/// What lies in the segments and is not the replica's: the voters' log.
-fn fold_others(_: &Replica, access: &mut Access<'_, '_>, place: BlockLocation, bytes: &[u8]) {
-    crate::order::replay(access, place, bytes);
+    Ok(Segmented { journal, report, blocks: found, had_damage })
 }

@@ -2,11 +2,12 @@
 //!
 //! Only owners may publish a checkpoint of a space. Other members need one for their own backups.
 
-use super::cutting;
-use crate::{Identity, api_error};
-use rhizome_api::{ApiError, Problem};
+use super::cutting::{Attempts, pin_set};
+use crate::Identity;
+use rhizome_api::ApiError;
 use rhizome_block::{Block, Cid, Codec};
 use rhizome_replica::{Base, Manifest};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::task::block_in_place;
 
@@ -17,21 +18,51 @@ use tokio::task::block_in_place;
 ///
 /// Fails if confirmed events have not arrived yet, or this device has no keys.
 pub async fn cut(identity: &Identity) -> Result<(Base, Cid, Vec<Block>), ApiError> {
-    let cut = cutting::read_after(identity, Arc::default()).await?;
-    let (blocks, checkpoint) = block_in_place(|| cut.seal(String::new(), 0))
-        .map_err(|error| api_error::internal(&error))?;
+    let mut blocks = BTreeMap::new();
+    let sink = &mut |block: Block| {
+        blocks.insert(block.cid, block);
+        Ok(())
+    };
+    let (base, manifest, cids) = cut_into(identity, sink).await?;
+    Ok((base, manifest, cids.iter().filter_map(|cid| blocks.remove(cid)).collect()))
+}
+
+/// Streams the blocks to `sink`, which may block. Returns the base, the manifest's CID, and the
+/// CIDs of all blocks with the manifest last. After a retry, `sink` has also received repeated or
+/// unlisted blocks.
+///
+/// # Errors
+///
+/// Fails if confirmed events have not arrived yet, this device has no keys, or `sink` fails.
+pub async fn cut_into(
+    identity: &Identity,
+    sink: &mut (dyn FnMut(Block) -> Result<(), ApiError> + Send),
+) -> Result<(Base, Cid, Vec<Cid>), ApiError> {
+    let mut emit =
+        |blocks: Vec<Block>| block_in_place(|| blocks.into_iter().try_for_each(&mut *sink));
+    let name = if identity.is_space() { String::new() } else { identity.home.meta()?.name };
+    let mut attempts = Attempts::new(Arc::default());
+    let ending = loop {
+        let mut pieces = attempts.next_source(identity).await?.pieces(name.clone(), 0);
+        while let Some(piece) = pieces.next_piece().await {
+            emit(piece)?;
+        }
+        if let Some(ending) = pieces.finish().await? {
+            break ending;
+        }
+    };
     // A synthetic nonce. The plaintext contains the trees' keys, so its hash reveals nothing.
-    let hash = Cid::of(Codec::Raw, &checkpoint.to_bytes());
+    let hash = Cid::of(Codec::Raw, &ending.checkpoint.to_bytes());
     let nonce = *hash.digest().first_chunk().expect("a digest is longer than a nonce");
-    let base = checkpoint.base.clone();
-    let set = identity.handle.look(move |it, _| checkpoint.pin_set(blocks, it.keys(), nonce));
-    let mut set = set.await?.ok_or_else(|| {
-        ApiError::new(Problem::NOT_PERMITTED, "cannot create a checkpoint: this device has no keys")
-    })?;
+    let (base, mut cids) = (ending.checkpoint.base.clone(), ending.cids.clone());
+    let set = pin_set(identity, ending, nonce).await?;
+    emit(set.blocks)?;
     let mut manifest = Manifest::new(set.purpose, base.seen, set.cids, set.root);
-    set.blocks.extend(manifest.split_if_large());
+    let mut blocks = manifest.split_if_large();
     let manifest = manifest.sign(&identity.home.keys()?.device.signing);
     let cid = manifest.cid;
-    set.blocks.push(manifest);
-    Ok((base, cid, set.blocks))
+    blocks.push(manifest);
+    cids.extend(blocks.iter().map(|block| block.cid));
+    emit(blocks)?;
+    Ok((base, cid, cids))
 }

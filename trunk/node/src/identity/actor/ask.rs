@@ -123,6 +123,15 @@ impl Ask {
         matches!(self, Self::PeerSaid { message, .. } if matches!(**message, Message::Seals { .. }))
     }
 
+    /// The size of the events of a peer that it brings.
+    pub(super) fn bytes_of_peer(&self) -> usize {
+        if let Self::PeerSentRun { run, .. } = self {
+            return run.bytes();
+        }
+        let Self::PeerSaid { message, .. } = self else { return 0 };
+        if let Message::Run { run } = &**message { run.bytes() } else { 0 }
+    }
+
     /// How many events of a peer it brings.
     pub(super) fn events_of_peer(&self) -> usize {
         if let Self::PeerSentRun { run, .. } = self {

@@ -8,9 +8,11 @@
 //!
 //! - `snapshot`: planning and copying, from a snapshot of the index
 //! - `draft`: folding the new segments, and comparing the result with the live state
+//! - `scratch_index`: the temporary index for that fold
 //! - `split_index`: serving the new rows until they are on disk
 
 mod draft;
+mod scratch_index;
 mod snapshot;
 mod split_index;
 
@@ -27,6 +29,7 @@ use snapshot::Snapshot;
 use split_index::SplitIndex;
 use std::collections::VecDeque;
 use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
 use std::sync::{Arc, mpsc};
 use tokio::sync::mpsc::WeakSender;
 
@@ -38,6 +41,7 @@ type Fallback = Box<dyn std::error::Error + Send + Sync>;
 /// The requests that rewrite the journal. They run one at a time.
 pub(super) struct Pruner {
     asks: WeakSender<Ask>,
+    scratch: PathBuf,
     pub(super) queue: VecDeque<Collect>,
     running: Option<(Collect, mpsc::Receiver<Result<Step, Fallback>>)>,
     /// A request whose background work was discarded.
@@ -57,8 +61,14 @@ enum Step {
 }
 
 impl Pruner {
-    pub(super) const fn new(asks: WeakSender<Ask>) -> Self {
-        Self { asks, queue: VecDeque::new(), running: None, blocking: None }
+    pub(super) fn new(asks: WeakSender<Ask>, scratch: PathBuf) -> Self {
+        // A crash may have left temporary indexes.
+        if let Err(error) = std::fs::remove_dir_all(&scratch)
+            && error.kind() != std::io::ErrorKind::NotFound
+        {
+            tracing::warn!(%error, "cannot delete the temporary indexes");
+        }
+        Self { asks, scratch, queue: VecDeque::new(), running: None, blocking: None }
     }
 
     fn spawn(

@@ -4,6 +4,7 @@
 //! with that cost, or merging two long offline histories of one document would take quadratic time.
 
 use super::Ask;
+use rhizome_replica::slice_bytes;
 
 /// A batch closes with the run that brings it to this many events of peers. A device that catches
 /// up then acknowledges them while the next ones arrive, and holds few in memory.
@@ -28,9 +29,11 @@ pub(super) fn slice_events(refolded: usize) -> usize {
 /// that change anything.
 pub(super) fn next_batch(waiting: &mut Vec<Ask>, refolded: usize) -> Vec<Ask> {
     let (mut events, events_max) = (0, EVENTS_OF_PEERS_MAX.max(refolded / REFOLDS_PER_EVENT));
+    let mut bytes = 0;
     let fills = |ask: &Ask| {
         events += ask.events_of_peer();
-        events >= events_max || ask.brings_seals()
+        bytes += ask.bytes_of_peer();
+        events >= events_max || bytes >= slice_bytes(events_max) || ask.brings_seals()
     };
     let count = waiting.iter().position(fills).map_or(waiting.len(), |last| last + 1);
     let mut batch: Vec<Ask> = waiting.drain(..count).collect();
@@ -60,13 +63,15 @@ mod tests {
     use std::sync::Arc;
     use tokio::sync::{Semaphore, oneshot};
 
-    /// `h`: heads, `r`: a run that fills a batch, `s`: attestations, `w`: a write, `c`: close.
+    /// `h`: heads, `r`: a run that fills a batch, `s`: attestations, `w`: a write, `c`: close,
+    /// `l`: a run with one large event.
     fn ask(name: char) -> Ask {
         let device = DeviceId([1; 32]);
         let said = |message| Ask::PeerSaid { device, connection: 1, message: Box::new(message) };
         match name {
             'h' => said(Message::Heads { heads: Vec::new() }),
-            'r' => said(Message::Run { run: full_run() }),
+            'r' => said(Message::Run { run: run(EVENTS_OF_PEERS_MAX, 0) }),
+            'l' => said(Message::Run { run: run(1, rhizome_replica::SLICE_BYTES / 2) }),
             's' => said(Message::Seals { seals: Vec::new() }),
             'w' => {
                 let write =
@@ -78,12 +83,12 @@ mod tests {
         }
     }
 
-    fn full_run() -> Run {
+    fn run(events: usize, bytes: usize) -> Run {
         let (keys, cid) = (SigningKeys::from_secret([1; 32]), Cid::of(Codec::DagCbor, b""));
         let log = LogId { author: keys.device_id(), tag: LogTag([0; 16]), incarnation: 0 };
         let signature = RunSignature::sign(&keys, log, Head { seq: 1, id: EventId(cid) });
         let (epoch, seen) = (EpochId { n: 0, record: cid }, ChainPosition::default());
-        let stretch = Stretch { epoch, seen, bodies: vec![Vec::new().into(); EVENTS_OF_PEERS_MAX] };
+        let stretch = Stretch { epoch, seen, bodies: vec![vec![0; bytes].into(); events] };
         Run { log, first: 1, prev: None, stretches: vec![stretch], signature }
     }
 
@@ -105,6 +110,11 @@ mod tests {
         let mut waiting: Vec<Ask> = names.chars().map(ask).collect();
         let next = || Some(next_batch(&mut waiting, refolded).iter().map(name).collect::<String>());
         std::iter::from_fn(next).take_while(|batch| !batch.is_empty()).collect()
+    }
+
+    #[test]
+    fn a_few_large_events_fill_a_batch() {
+        assert_eq!(batches("lllll"), ["rr", "rr", "r"]);
     }
 
     #[test]

@@ -1,15 +1,15 @@
 //! Writes go on while a checkpoint is made, and it shows none of them.
 
 use super::*;
+use crate::snapshot::source::PIECE_BYTES;
 use crate::{Node, PodOptions, snapshot};
 use rhizome_api::snapshot::VerifyRequest;
-use rhizome_block::Codec;
 use rhizome_doc::{Batch, Mutation, VIEW_SPACE};
 use rhizome_engine::Sealing;
 use rhizome_home::{Home, IdentityMeta};
 use rhizome_identity::{Acceptance, DeviceKeys, DeviceKind, KeyFile};
 use rhizome_log::{Index, IndexError, Visit, WriteBatch};
-use rhizome_replica::Command;
+use rhizome_replica::{Command, Replica};
 use rhizome_schema::{Fields, Value};
 use std::ops::Bound;
 use tokio::sync::{RwLock, mpsc};
@@ -164,17 +164,16 @@ async fn a_checkpoint_of_several_pieces_is_whole() {
         let noise = (0..PIECE_BYTES / 64).flat_map(|_| clock::random::<32>());
         set(&identity, &format!("notes/{n}"), Value::Bytes(noise.collect())).await;
     }
+    let mut pieces = Source::open(&identity).await.unwrap().unwrap().pieces(String::new(), 0);
+    let size = |blocks: &[Block]| blocks.iter().map(|block| block.bytes.len()).sum::<usize>();
+    while let Some(piece) = pieces.next_piece().await {
+        assert!(size(&piece[..piece.len() - 1]) < PIECE_BYTES && size(&piece) >= PIECE_BYTES);
+    }
+    assert!(size(&pieces.finish().await.unwrap().unwrap().rest) < PIECE_BYTES);
     assert!(snapshot::cut(&identity).await.unwrap().snapshot.bytes > 2 * PIECE_BYTES as u64);
     let verified =
         snapshot::verify(&crate::Caller::owner(&node), VerifyRequest::default()).await.unwrap();
     assert!(verified.root_matches, "{verified:?}");
     drop(identity);
     node.stop().await;
-}
-
-#[test]
-fn a_piece_ends_with_the_block_that_fills_it() {
-    let block = |bytes| Block { cid: Cid::of(Codec::Raw, &[]), bytes: vec![0; bytes] };
-    let blocks = [PIECE_BYTES - 1, 1, 2 * PIECE_BYTES, 1, 1].map(block);
-    assert_eq!(pieces(blocks.into()).iter().map(Vec::len).collect::<Vec<_>>(), [2, 1, 2]);
 }

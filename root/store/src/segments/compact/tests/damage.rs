@@ -1,7 +1,7 @@
 //! Damage in what is to be rewritten: nothing is lost over it.
 
 use super::*;
-use crate::{CompactError, DamageKind, Mended};
+use crate::{CompactError, DamageKind, Front, Mended};
 
 /// The block that is damaged.
 const AT: usize = 7;
@@ -83,9 +83,9 @@ fn copies_are_written_where_their_blocks_belong_and_damage_that_is_accounted_for
     let copies = vec![(copied.location.into(), lies, copied.cid)];
     let mut mended = Mended { copies, passed: [lies.into()].into(), ..Mended::default() };
     let keep = &mut |_, _: &Cid, _: &[u8]| true;
-    assert!(store.compact_mended(&[], &mended, keep).is_err(), "one is missed");
+    assert!(store.compact_mended(Front::of(&[]), &mended, keep).is_err(), "one is missed");
     mended.gaps = report.damages.iter().map(crate::Damage::gap).collect();
-    store.compact_mended(&[], &mended, keep).unwrap();
+    store.compact_mended(Front::of(&[]), &mended, keep).unwrap();
     let mut expected = bytes_of(&all);
     expected.remove(AT + 5);
     assert_eq!(bytes_of(&visited(&store)), expected);
@@ -131,4 +131,18 @@ fn an_end_that_was_cut_off_and_a_missing_segment_refuse_a_compaction() {
     let (store, _, _) = open(Arc::new(memory), None);
     let (damage, _) = refusal(&store);
     assert_eq!((damage.kind, damage.mark.segment), (DamageKind::Missing, 2));
+}
+
+#[test]
+fn a_front_that_fails_or_has_another_size_leaves_the_store_unchanged() {
+    let (memory, _) = store_of_20();
+    for (count, bytes, fails) in [(3, 30, true), (3, 30, false), (1, 20, false), (2, 19, false)] {
+        let (store, _, _) = open(Arc::new(memory.clone()), None);
+        let blocks = [1, 2].map(|n| Ok(rhizome_block::Block::raw(vec![n; 10])));
+        let blocks = blocks.into_iter().chain(fails.then(|| Err("unreadable".into())));
+        let front = Front::new(count, bytes, Box::new(blocks));
+        let refused = store.compact_mended(front, &Mended::default(), &mut |_, _, _| false);
+        assert!(matches!(refused, Err(CompactError::Read { .. })), "{refused:?}");
+        assert_eq!(store.visit_from(store.start(), &mut |_, _, _| {}).unwrap().1.sections, 20);
+    }
 }

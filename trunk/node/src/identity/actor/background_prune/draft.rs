@@ -1,4 +1,4 @@
-//! The pruned journal before it is active, folded into memory exactly as a rebuild would fold it.
+//! The pruned journal before it is active, folded exactly as a rebuild would fold it.
 
 use super::Fallback;
 use super::split_index::SplitIndex;
@@ -12,6 +12,7 @@ use rhizome_replica::{Manifest, Replica, block_bytes, order_rows, outlasts_prune
 use rhizome_store::{Compacted, Mark, PreparedCompaction};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
+use std::path::Path;
 
 /// The actor folds this many appended bytes itself, a few small writes.
 const TAIL_BYTES_MAX: u64 = 16 << 10;
@@ -72,8 +73,13 @@ pub(super) struct Draft {
 }
 
 impl Draft {
-    pub(super) fn new(plan: Plan, compaction: PreparedCompaction, reopen: Reopen) -> Self {
-        let (index, documents) = (SplitIndex::in_memory(), Documents::Same);
+    pub(super) fn new(
+        plan: Plan,
+        compaction: PreparedCompaction,
+        reopen: Reopen,
+        scratch: &Path,
+    ) -> Self {
+        let (index, documents) = (SplitIndex::temporary(scratch), Documents::Same);
         Self { plan, documents, index, compaction, reopen, folded_to: Mark::default(), folds: 0 }
     }
 

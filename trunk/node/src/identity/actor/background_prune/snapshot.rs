@@ -4,7 +4,7 @@ use super::Fallback;
 use super::draft::{Documents, Draft, Plan, check_ordinary};
 use crate::identity::actor::collect::Releases;
 use crate::identity::actor::{Actor, Reopen};
-use crate::identity::journal::{Fence, Segments, sections};
+use crate::identity::journal::{Fence, Segments};
 use crate::order;
 use rhizome_block::{Block, Cid};
 use rhizome_engine::{
@@ -16,9 +16,10 @@ use rhizome_log::{
     WriteBatch,
 };
 use rhizome_replica::checkpoint_sync::History;
-use rhizome_replica::{Access, JournalBase, JournalStart, Mends, PinPurpose, space};
-use rhizome_store::{CompactError, Mark, Mended, Moment, PointInTime, PreparedCompaction};
+use rhizome_replica::{Access, BlockStream, JournalBase, JournalStart, Mends, PinPurpose, space};
+use rhizome_store::{CompactError, Front, Mark, Mended, Moment, PointInTime, PreparedCompaction};
 use std::ops::Bound;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 /// A write that follows the snapshot could refer to them.
@@ -31,6 +32,7 @@ pub(super) struct Snapshot {
     frozen: Segments,
     live: Segments,
     reopen: Reopen,
+    scratch: PathBuf,
 }
 
 impl Snapshot {
@@ -41,6 +43,7 @@ impl Snapshot {
             frozen: Segments::new(actor.journal.store().frozen(), Fence::default()),
             live: actor.journal.clone(),
             reopen: Arc::clone(&actor.reopen),
+            scratch: actor.pruner.scratch.clone(),
         }
     }
 
@@ -104,7 +107,7 @@ impl Snapshot {
         let engine = (self.reopen)(&index, &self.frozen)?;
         let plan = Plan::new(seen, engine.replica(), &index)?;
         let compaction = rewrite(&engine, &index, &Uncommitted { live: self.live, end })?;
-        let mut draft = Box::new(Draft::new(plan, compaction, self.reopen));
+        let mut draft = Box::new(Draft::new(plan, compaction, self.reopen, &self.scratch));
         draft.carry_rows(&index)?;
         drop(index);
         draft.fold(&draft.preview())?;
@@ -175,13 +178,14 @@ impl Rewrite for Uncommitted {
     /// Ignores repairs, so that any corrupt range fails the rewrite.
     fn rewrite(
         &self,
-        first: &[Block],
+        first: BlockStream,
         _: Mends,
         keep: &mut BlockFilter<'_>,
     ) -> Result<PreparedCompaction, CompactError> {
         let keep = &mut |at: BlockLocation, cid: &Cid, bytes: &[u8]| {
             (at.segment, at.offset) >= (self.end.segment, self.end.offset) || keep(at, cid, bytes)
         };
-        self.live.store().prepare_compaction(&sections(first), &Mended::default(), keep)
+        let first = Front::new(first.count, first.bytes, first.blocks);
+        self.live.store().prepare_compaction(first, &Mended::default(), keep)
     }
 }

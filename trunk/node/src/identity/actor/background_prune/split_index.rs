@@ -1,10 +1,12 @@
 //! An index in two parts: the documents, which a prune leaves unchanged, and all other rows.
 
+use super::scratch_index::ScratchIndex;
 use rhizome_doc::STATE_SPACES;
-use rhizome_log::{Index, IndexError, MemoryIndex, Visit, WriteBatch, is_empty_range};
+use rhizome_log::{Index, IndexError, Visit, WriteBatch, is_empty_range};
 use rhizome_replica::space;
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
 use std::ops::ControlFlow;
+use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Rows per merge step. A write waits for at most one step.
@@ -12,18 +14,19 @@ const SLICE_ROWS: usize = 256;
 
 const MARK: &[u8] = &[space::MARK];
 
-/// Reads documents and field indexes from `base`, and other rows from memory. Writes also reach
+/// Reads documents and field indexes from `base`, and other rows from `rows`. Writes also reach
 /// `base`, except for the mark: its stale mark causes a rebuild after a crash.
 pub(super) struct SplitIndex {
     base: Arc<dyn Index>,
-    rows: Arc<MemoryIndex>,
+    rows: Arc<ScratchIndex>,
     writing: Mutex<()>,
 }
 
 impl SplitIndex {
-    pub(super) fn in_memory() -> Self {
-        let base = Arc::new(MemoryIndex::default());
-        Self { base, rows: Arc::default(), writing: Mutex::default() }
+    /// An empty one, which may create folders in `scratch`.
+    pub(super) fn temporary(scratch: &Path) -> Self {
+        let part = || Arc::new(ScratchIndex::new(scratch));
+        Self { base: part(), rows: part(), writing: Mutex::default() }
     }
 
     /// The same rows, with the documents of `base`.
@@ -31,7 +34,7 @@ impl SplitIndex {
         Self { base, rows: Arc::clone(&self.rows), writing: Mutex::default() }
     }
 
-    /// Replaces the stale rows of the base with those in memory. Writes may continue.
+    /// Replaces the stale rows of the base with the new ones. Writes may continue.
     pub(super) fn merge(&self) -> Result<(), IndexError> {
         for space in (0..=u8::MAX).filter(|it| !is_state(&[*it]) && *it != space::MARK) {
             self.merge_keys_of(&*self.base, space)?;

@@ -263,7 +263,8 @@ fn a_split_index_reads_like_its_merged_base() {
     };
     let is_state = |row: &(Vec<u8>, Vec<u8>)| STATE_SPACES.contains(&row.0[0]);
     let (old, new) = (fill(0..600, 1), fill(300..900, 2));
-    let (base, draft) = (Arc::new(old.clone().collect::<MemoryIndex>()), SplitIndex::in_memory());
+    let (base, scratch) = (Arc::new(old.clone().collect::<MemoryIndex>()), TempDir::new().unwrap());
+    let draft = SplitIndex::temporary(scratch.path());
     let changes = new.clone().map(|(key, value)| (key, Some(value))).collect();
     draft.write(WriteBatch { changes }).unwrap();
     let split = draft.over(Arc::<MemoryIndex>::clone(&base));
