@@ -5,7 +5,7 @@ use super::{
     Contents, SetReader, may_publish_checkpoint, records, sets, settled_runs, unconfirmed,
 };
 use rhizome_api::{ApiError, Problem};
-use rhizome_block::Cid;
+use rhizome_block::{Block, Cid};
 use rhizome_log::Run;
 use rhizome_node::documents::totals::Totals;
 use rhizome_node::identity::facts::Facts;
@@ -80,8 +80,11 @@ impl LiveBackup {
         scratch: &Path,
     ) -> Result<Self, ApiError> {
         let mut spool = block_in_place(|| Spool::create(scratch));
-        let (base, checkpoint, blocks) = snapshot::detached::cut(identity).await?;
-        blocks.into_iter().for_each(|block| spool.add(block));
+        let mut sink = |block: Block| -> Result<(), ApiError> {
+            spool.add(block);
+            Ok(())
+        };
+        let (base, checkpoint, _) = snapshot::detached::cut_into(identity, &mut sink).await?;
         let backup = Self::new(identity, checkpoint, &base, runs, listing).await?;
         Ok(Self { spool: Arc::new(spool), ..backup })
     }

@@ -1,35 +1,19 @@
 //! A checkpoint that is neither stored nor offered to peers.
 //!
-//! Only owners may publish a checkpoint of a space. Other members need one for their own backups.
+//! Only owners may publish a checkpoint of a space. Other members need one for their own backups,
+//! and so does a pod whose disk is full.
 
 use super::cutting::{Attempts, pin_set};
 use crate::Identity;
 use rhizome_api::ApiError;
 use rhizome_block::{Block, Cid, Codec};
 use rhizome_replica::{Base, Manifest};
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use tokio::task::block_in_place;
 
-/// Returns the base, the manifest's CID, and all blocks including the manifest. The same state
-/// gives the same blocks, so an idle pin uploads nothing.
-///
-/// # Errors
-///
-/// Fails if confirmed events have not arrived yet, or this device has no keys.
-pub async fn cut(identity: &Identity) -> Result<(Base, Cid, Vec<Block>), ApiError> {
-    let mut blocks = BTreeMap::new();
-    let sink = &mut |block: Block| {
-        blocks.insert(block.cid, block);
-        Ok(())
-    };
-    let (base, manifest, cids) = cut_into(identity, sink).await?;
-    Ok((base, manifest, cids.iter().filter_map(|cid| blocks.remove(cid)).collect()))
-}
-
 /// Streams the blocks to `sink`, which may block. Returns the base, the manifest's CID, and the
 /// CIDs of all blocks with the manifest last. After a retry, `sink` has also received repeated or
-/// unlisted blocks.
+/// unlisted blocks. The same state gives the same blocks, so an idle pin uploads nothing.
 ///
 /// # Errors
 ///
