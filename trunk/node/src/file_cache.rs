@@ -27,7 +27,7 @@ use rhizome_api::ApiError;
 use rhizome_block::Cid;
 use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_home::disk_space::folder_bytes;
-use rhizome_identity::DeviceKind;
+use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_replica::{Command, Replica};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
@@ -55,6 +55,8 @@ pub struct FileCache {
     losses: watch::Sender<u64>,
     /// The number of blocks that the last evacuation could not fetch.
     unfetched: AtomicU64,
+    /// The cloud peer whose files the user was told would be downloaded before its removal.
+    announced: Mutex<Option<DeviceId>>,
 }
 
 /// The state of a cache at its last trim.

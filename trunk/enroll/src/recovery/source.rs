@@ -207,6 +207,8 @@ impl Source {
     ) -> Result<BTreeSet<Cid>, ApiError> {
         let mut whole = BTreeSet::new();
         for cid in std::mem::take(&mut self.attachments) {
+            // The blocks are stored before their manifest, which must find all of them.
+            let _lease = target.map(|target| target.file_cache().lease_all());
             match self.read_set(target, cid).await {
                 Ok(Some(blocks)) if target.is_none() => whole.extend(blocks),
                 Ok(Some(_)) => {}

@@ -8,7 +8,7 @@ use rhizome_api::{ApiError, DeviceKind, Problem};
 use rhizome_block::tree::WINDOW;
 use rhizome_block::{Block, Cid};
 use rhizome_handlers::files::{Versions, folders};
-use rhizome_home::blocking::block_in_place;
+use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_identity::DeviceId;
 use rhizome_replica::listed_file_sets;
 use std::sync::atomic::Ordering;
@@ -45,13 +45,19 @@ pub async fn removal_caution(
             parts.push(format!("{} and {old} in {}", counted(files, "file", "files"), folder.name));
         }
     }
+    if parts.is_empty() {
+        return Ok(None);
+    }
     let facts = Facts::of(identity).await?;
     let outcome = match is_reachable_host(&facts, leaving) {
-        true => "They are downloaded to this device first",
+        true => {
+            *lock(&identity.file_cache.announced) = Some(leaving);
+            "They are downloaded to this device first"
+        }
         false => "They are lost, unless a synced directory, another device or a backup has them",
     };
     let (name, what) = (facts.name(&leaving), parts.join("; "));
-    Ok((!parts.is_empty()).then(|| format!("only {name} is known to store {what}. {outcome}")))
+    Ok(Some(format!("only {name} is known to store {what}. {outcome}")))
 }
 
 fn is_reachable_host(facts: &Facts, device: DeviceId) -> bool {
@@ -68,8 +74,13 @@ fn is_reachable_host(facts: &Facts, device: DeviceId) -> bool {
 pub async fn evacuate(identity: &Identity, leaving: DeviceId) -> Result<Lease, ApiError> {
     let (cache, facts) = (&identity.file_cache, Facts::of(identity).await?);
     let lease = cache.lease_all();
+    let was_announced = lock(&cache.announced).take() == Some(leaving);
     if !is_reachable_host(&facts, leaving) {
-        return Ok(lease);
+        let name = facts.name(&leaving);
+        let message = format!("{name} was not removed: it disconnected before sending your files");
+        let error = ApiError::new(Problem::FILE_UNAVAILABLE, message)
+            .hint("wait for it, or repeat the command to give those files up");
+        return if was_announced { Err(error) } else { Ok(lease) };
     }
     // A trim that is running may not have seen the lease.
     drop(cache.limit.lock().await);
