@@ -8,15 +8,17 @@
 //! - `release`: the signed format
 //! - `exchange`: storing and replicating releases
 //! - `garbage`: what the releases allow this replica to delete
+//! - `survivors`: new manifests for the blocks of released file sets that are still in use
 
 pub(crate) mod exchange;
 pub(crate) mod garbage;
 pub(crate) mod release;
+pub(crate) mod survivors;
 
 use crate::collection::release::SignedRelease;
 use crate::rows::space;
-use crate::{Release, Result};
-use rhizome_block::{Cid, Codec, Gather, decode_own};
+use crate::{ExpiredFiles, Release, Result};
+use rhizome_block::{Cid, Codec, Gather, SharedSort, decode_own};
 use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, Overlay};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,21 +28,36 @@ use std::ops::ControlFlow;
 #[derive(Clone, Debug)]
 pub(crate) struct Summary {
     pub author: DeviceId,
-    pub checkpoint: Cid,
+    pub checkpoint: Option<Cid>,
     pub seen: ChainPosition,
     pub forgets: bool,
     pub sets: BTreeSet<Cid>,
+    /// Its survivors are sorted by set.
+    pub files: Option<ExpiredFiles>,
 }
 
 impl Summary {
-    fn new(Release { checkpoint, seen, sets, forgets, .. }: Release, author: DeviceId) -> Self {
-        Self { author, checkpoint, seen, forgets, sets: sets.gather() }
+    fn new(release: Release, author: DeviceId) -> Self {
+        let Release { checkpoint, seen, sets, forgets, mut files, .. } = release;
+        if let Some(files) = &mut files {
+            files.survivors.shared_sort_by(|a, b| a.set().cmp(b.set()));
+        }
+        Self { author, checkpoint, seen, forgets, sets: sets.gather(), files }
+    }
+
+    /// Whether it allows the deletion of the file sets that it names.
+    pub(crate) const fn releases_files(&self) -> bool {
+        self.forgets || self.files.is_some()
     }
 }
 
-/// The stored releases, by CID.
+/// The stored releases.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Releases(BTreeMap<Cid, Summary>);
+pub(crate) struct Releases {
+    stored: BTreeMap<Cid, Summary>,
+    /// Whether the manifest of some survivors may be missing.
+    is_relisting_due: bool,
+}
 
 impl Releases {
     /// Loads the index rows, whose signatures were verified when they were written.
@@ -48,7 +65,9 @@ impl Releases {
         let mut releases = Self::default();
         index.scan_prefix(&[space::RELEASE], &mut |_, bytes| {
             if let Ok(SignedRelease { release, author, .. }) = decode_own(bytes) {
-                releases.0.insert(Cid::of(Codec::DagCbor, bytes), Summary::new(release, author));
+                releases
+                    .stored
+                    .insert(Cid::of(Codec::DagCbor, bytes), Summary::new(release, author));
             }
             ControlFlow::Continue(())
         })?;
@@ -57,10 +76,10 @@ impl Releases {
 
     /// Whether one of the releases `ids` names `set`.
     pub(crate) fn any_names(&self, ids: &[Cid], set: &Cid) -> bool {
-        ids.iter().any(|id| self.0[id].sets.contains(set))
+        ids.iter().any(|id| self.stored[id].sets.contains(set))
     }
 
     pub(crate) fn ids(&self) -> impl Iterator<Item = Cid> {
-        self.0.keys().copied()
+        self.stored.keys().copied()
     }
 }

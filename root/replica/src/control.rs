@@ -237,8 +237,10 @@ impl Membership {
 
     pub(crate) fn may_sign_releases(&self, device: &DeviceId) -> bool {
         let state = self.control.state();
-        // A space does not wait for the attestations of all members.
-        !state.is_space() && state.is_custodian(device) && state.may(device, Capability::Admin)
+        // In a space, an owner's browser has the owner's role, but an app controls it.
+        state.is_custodian(device)
+            && state.may(device, Capability::Admin)
+            && !(state.is_space() && self.is_browser(device))
     }
 
     /// The devices that may have relayed entries between cloud peers: those with keys, unless their

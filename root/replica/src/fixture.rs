@@ -261,13 +261,36 @@ fn a_manifest_of_version_1_reads_back_signed() {
 fn a_release_of_version_1_reads_back_and_no_byte_of_it_can_be_changed() {
     let certificate = rhizome_cluster::Sequencer::new(SEEN, SEEN.g).certify(&keys());
     let release = crate::Release {
-        checkpoint: cid(b"checkpoint"),
+        checkpoint: Some(cid(b"checkpoint")),
         seen: SEEN,
         sets: vec![cid(b"attachment")],
         forgets: true,
         base: Some((base().blinded(), certificate)),
+        files: None,
     };
-    let good = check("release-v1.cbor", &release.clone().sign(&keys()).bytes);
+    check_release("release-v1.cbor", release);
+}
+
+#[test]
+fn a_release_of_version_2_reads_back_and_no_byte_of_it_can_be_changed() {
+    let (set, kept) = (cid(b"file set"), cid(b"kept"));
+    let files = crate::PinSet::small_files(vec![cid(b"expired"), kept], Vec::new());
+    let old = Manifest::new(files.purpose, SEEN, files.cids, files.root);
+    let survivors = crate::Survivors::sign(&keys(), SEEN, (set, &old), false, |it| *it == kept);
+    assert!(rhizome_block::encode(&survivors).unwrap().len() <= survivors.bytes_max());
+    let release = crate::Release {
+        checkpoint: None,
+        seen: SEEN,
+        sets: vec![set],
+        forgets: false,
+        base: None,
+        files: Some(crate::ExpiredFiles { urgent: true, survivors: vec![survivors] }),
+    };
+    check_release("release-v2.cbor", release);
+}
+
+fn check_release(name: &str, release: crate::Release) {
+    let good = check(name, &release.clone().sign(&keys()).bytes);
     assert_eq!(peek_kind(&good), Some("release"));
     assert_eq!(crate::Release::read(&good).unwrap(), (release, keys().device_id()));
     for at in 0..good.len() {

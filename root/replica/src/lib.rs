@@ -53,8 +53,11 @@ pub use checkpoints::block_stream::{BlockStream, StreamedBlock};
 pub use checkpoints::bootstrap::{JournalBase, JournalStart};
 pub use checkpoints::prune::{Keep, PruneObstacle, Pruned, is_pruned, outlasts_prune};
 pub use collection::exchange::released_sets;
-pub use collection::garbage::{Garbage, ReleaseObstacle, ReleaseStatus};
-pub use collection::release::{RELEASE_BASE_BYTES_MAX, RELEASE_SETS_MAX, Release, ReleaseError};
+pub use collection::garbage::{Garbage, ReleaseObstacle, ReleaseStatus, stored_bytes};
+pub use collection::release::{
+    ExpiredFiles, RELEASE_BASE_BYTES_MAX, RELEASE_SETS_MAX, Release, ReleaseError,
+};
+pub use collection::survivors::{ReleasedFiles, Survivors};
 pub use control::command::{Command, CommandError, Outcome, RevokeReason};
 pub use control::fences::Fences;
 pub use control::genesis::{FOLD_VERSION, Founding, found};

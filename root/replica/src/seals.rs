@@ -381,6 +381,24 @@ impl Seals {
         Ok(missing)
     }
 
+    /// The newest position of this order that every attester has signed or passed.
+    pub(crate) fn attested_by_all(
+        &self,
+        members: &Membership,
+        order: &Order,
+        access: &Access,
+    ) -> Result<Option<ChainPosition>> {
+        for std::cmp::Reverse(i) in self.places() {
+            if let Some(seen) = order.position_at(members, access, i)?
+                && i <= order.applied().i
+                && self.not_sealed_since(members, order, access, &seen)?.is_empty()
+            {
+                return Ok(Some(seen));
+            }
+        }
+        Ok(None)
+    }
+
     pub(crate) fn last_sealed_by(&self, device: &DeviceId) -> u64 {
         self.known.get(device).and_then(|of| of.keys().next_back().copied()).unwrap_or(0)
     }

@@ -10,6 +10,9 @@ use rhizome_log::{IndexError, Overlay};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
+/// A slice of documents ends after this many bytes of records.
+const SLICE_BYTES: usize = 256 << 10;
+
 /// The blocks that the scanned data may refer to.
 #[derive(Clone, Debug, Default)]
 pub struct References {
@@ -36,6 +39,44 @@ impl References {
             self.is_incomplete |= !self.add_outcome(bytes);
             ControlFlow::Continue(())
         })
+    }
+
+    /// Like [`Self::add_documents`] for one slice, starting at the cursor `from`, which is empty at
+    /// first. The references of `app` go to `of_app` instead. Returns the next cursor, if any.
+    ///
+    /// A document's pending and committed records are in the same slice, so only a new event can
+    /// add a reference that the slices miss.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn add_slice(
+        &mut self,
+        index: &Overlay<'_>,
+        from: &[u8],
+        (app, of_app): (&str, &mut Self),
+    ) -> Result<Option<Vec<u8>>, IndexError> {
+        let (mut next, mut read) = (None::<Vec<u8>>, 0);
+        for space in [keys::VIEW, keys::COMMITTED, keys::OUTCOME] {
+            let key = |rest: &[u8]| [&[space], rest].concat();
+            let (end, prefix) = (next.as_deref().map(key), keys::Keys::new(app).space(space));
+            let end = end.unwrap_or_else(|| vec![space + 1]);
+            index.scan(&key(from), Some(&end), &mut |key, bytes| {
+                if space == keys::VIEW && read >= SLICE_BYTES {
+                    next = Some(key[1..].to_vec());
+                    return ControlFlow::Break(());
+                }
+                read += bytes.len();
+                let found = if key.starts_with(&prefix) { &mut *of_app } else { &mut *self };
+                let is_read = match space {
+                    keys::OUTCOME => found.add_outcome(bytes),
+                    _ => found.add_record(bytes),
+                };
+                found.is_incomplete |= !is_read;
+                ControlFlow::Continue(())
+            })?;
+        }
+        Ok(next)
     }
 
     /// Scans one value of a checkpoint's tree.

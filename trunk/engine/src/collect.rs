@@ -6,18 +6,29 @@
 //! In this folder:
 //!
 //! - `discard`: deleting packed sets without a rewrite
+//! - `file_expiry`: choosing the file sets to release
+//! - `file_rescue`: finding released file sets that are still in use
+//! - `file_scan`: scanning for file contents, in slices
 //! - `references`: scanning the retained data for attachments
 //! - `release`: choosing what to release
 //! - `rescue`: publishing a released attachment again
+//! - `retention`: how long ago a file version ended
 
 mod discard;
+mod file_expiry;
+mod file_rescue;
+mod file_scan;
 mod references;
 mod release;
 mod rescue;
+mod retention;
 
 pub use discard::{DiscardPlan, ScanPoint};
+pub use file_expiry::{FileExpiry, release_files};
+pub use file_scan::FILES_APP;
 pub use release::{release_checkpoints, release_history};
 pub use rescue::Rescuer;
+pub use retention::RetentionClock;
 
 use crate::engine::{Engine, EngineError};
 use crate::journal::Rewrite;
@@ -103,11 +114,14 @@ impl Engine {
         if !self.replica.keys().can_read() || !has_attachments(garbage) {
             return Ok(());
         }
+        file_rescue::spare(&self.replica, access, garbage)?;
+        if !garbage.sets.values().any(references::is_ordinary) {
+            return Ok(());
+        }
         let found = references::since(&self.replica, access, garbage.forgotten_before)?;
         let needed = references::only_in(access, &found.links, |it| garbage.sets.contains_key(it))?;
         garbage.sets.retain(|cid, manifest| {
-            manifest.purpose == PinPurpose::Snapshot
-                || !found.is_incomplete && !needed.contains_key(cid)
+            !references::is_ordinary(manifest) || !found.is_incomplete && !needed.contains_key(cid)
         });
         Ok(())
     }

@@ -4,6 +4,7 @@ mod checkpoint_sync;
 mod collection;
 mod convergence;
 mod counters;
+mod file_expiry;
 mod large_batch;
 mod memory;
 mod pipelining;

@@ -2,6 +2,7 @@
 
 use crate::batch::Staged;
 use crate::collection::Summary;
+use crate::collection::survivors::known_file_set;
 use crate::rows::{self, space};
 use crate::{
     Access, Batch, Checkpoints, CloseReason, CommandError, Effect, Feature, Io, JournalBase,
@@ -24,7 +25,7 @@ pub fn released_sets(
     index: &Overlay<'_>,
     is_live: impl Fn(&DeviceId) -> bool,
 ) -> Result<BTreeSet<Cid>> {
-    let releases = Releases::open(index)?.0.into_values().filter(|one| is_live(&one.author));
+    let releases = Releases::open(index)?.stored.into_values().filter(|one| is_live(&one.author));
     Ok(releases.flat_map(|one| one.sets).gather())
 }
 
@@ -34,7 +35,7 @@ pub(crate) fn release_key(id: &Cid) -> Vec<u8> {
 
 impl Releases {
     pub(crate) fn is_released(&self, members: &Membership, set: &Cid) -> bool {
-        self.0.values().any(|one| one.sets.contains(set) && is_valid(members, one))
+        self.stored.values().any(|one| one.sets.contains(set) && is_valid(members, one))
     }
 
     pub(crate) fn release_ids(&self, members: &Membership) -> Vec<Cid> {
@@ -45,7 +46,7 @@ impl Releases {
         &self,
         members: &Membership,
     ) -> impl Iterator<Item = (&Cid, &Summary)> {
-        self.0.iter().filter(|(_, one)| is_valid(members, one))
+        self.stored.iter().filter(|(_, one)| is_valid(members, one))
     }
 
     /// Signs and stages a release of this device.
@@ -64,7 +65,7 @@ impl Releases {
     }
 
     fn stage_release(&self, batch: &mut Batch, block: Block) {
-        if !self.0.contains_key(&block.cid) {
+        if !self.stored.contains_key(&block.cid) {
             batch.push(Staged::Release(block.clone()), block);
         }
     }
@@ -80,31 +81,36 @@ impl Releases {
     ) -> bool {
         let Ok((release, author)) = Release::read(&block.bytes) else { return false };
         let start = checkpoints.pending_start().map(|start| &start.journal_base);
+        let release = Summary::new(release, author);
         for set in &release.sets {
             if start != Some(&JournalBase::Checkpoint(*set)) {
                 transfers.cancel_fetch(set);
             }
-            access.index.remove(rows::listed_key(set));
+            // A file set stays listed until it is collected, because some blocks may be cached.
+            if matches!(known_file_set(access, set), Ok(None)) {
+                access.index.remove(rows::listed_key(set));
+            }
             for (device, _) in members.state().devices() {
                 access.index.remove(rows::kept_key(&device, set));
             }
         }
-        let is_new = self.0.insert(block.cid, Summary::new(release, author)).is_none();
+        let is_new = self.stored.insert(block.cid, release).is_none();
+        self.check_survivors();
         access.index.put(release_key(&block.cid), block.bytes);
         self.evict_release(members, access);
-        is_new && self.0.contains_key(&block.cid)
+        is_new && self.stored.contains_key(&block.cid)
     }
 
     /// Evicts a cancelled release, or else the oldest. The last one that forgets history stays,
     /// because a returning device needs it to accept a host's checkpoint.
     fn evict_release(&mut self, members: &Membership, access: &mut Access) {
-        if self.0.len() <= RELEASES_MAX {
+        if self.stored.len() <= RELEASES_MAX {
             return;
         }
         let last = self.forgotten_before(members);
         let rank = |one: &Summary| (is_valid(members, one), Some(one.seen) == last, one.seen);
-        if let Some((_, id)) = self.0.iter().map(|(id, one)| (rank(one), *id)).min() {
-            self.0.remove(&id);
+        if let Some((_, id)) = self.stored.iter().map(|(id, one)| (rank(one), *id)).min() {
+            self.stored.remove(&id);
             access.index.remove(release_key(&id));
         }
     }
@@ -116,7 +122,7 @@ impl Releases {
     /// The checkpoint that replaces the forgotten history.
     pub(crate) fn retained_checkpoint(&self, members: &Membership) -> Option<Cid> {
         let forgetting = self.valid_releases(members).filter(|(_, one)| one.forgets);
-        forgetting.max_by_key(|(_, one)| one.seen).map(|(_, one)| one.checkpoint)
+        forgetting.max_by_key(|(_, one)| one.seen).and_then(|(_, one)| one.checkpoint)
     }
 
     pub(crate) fn announce_releases(
@@ -158,7 +164,7 @@ impl Releases {
 
     /// The sets that are named by releases which are no longer valid.
     pub(crate) fn cancelled_sets(&self, members: &Membership) -> Vec<Cid> {
-        let cancelled = self.0.values().filter(|one| !is_valid(members, one));
+        let cancelled = self.stored.values().filter(|one| !is_valid(members, one));
         cancelled.flat_map(|one| one.sets.iter().copied()).collect()
     }
 }

@@ -42,6 +42,10 @@ pub struct ReleaseStatus {
     pub is_settled: bool,
     /// Whether the retained checkpoint is stored here.
     pub has_checkpoint: bool,
+    /// Whether it releases expired file sets.
+    pub expires_files: bool,
+    /// Whether its signer, and a host that is short of quota, may skip the grace period.
+    pub is_urgent: bool,
 }
 
 /// The stored data that releases allow a replica to delete, before references are checked.
@@ -62,10 +66,11 @@ pub(crate) fn can_restore_from(
     access: &Access,
     release: &Summary,
 ) -> Result<bool> {
+    let Some(checkpoint) = &release.checkpoint else { return Ok(false) };
     if keys.can_read() {
         return Ok(true);
     }
-    let row = access.index.get(&rows::pin_key(&release.checkpoint))?;
+    let row = access.index.get(&rows::pin_key(checkpoint))?;
     let Some(manifest) = row.and_then(|row| Manifest::of_row(&row)) else { return Ok(false) };
     let listing = manifest.all_blocks(access)?;
     for cid in &listing.blocks {
@@ -94,4 +99,14 @@ pub(crate) fn exclusive_blocks(
         }
     }
     Ok(Some(blocks))
+}
+
+/// The size of a block on this disk; 0 if it is not stored here.
+///
+/// # Errors
+///
+/// Fails if the index cannot be read.
+pub fn stored_bytes(access: &Access, cid: &Cid) -> Result<u64> {
+    let row: Option<rows::BlockRow> = rows::get(access.index, &rows::block_key(cid))?;
+    Ok(row.map_or(0, |row| row.location.bytes.into()))
 }

@@ -63,6 +63,7 @@ impl Replica {
         self.peers.broadcast_seals(&news.seals, io.effects);
         if !news.seals.is_empty() {
             self.seals.compare_seals(io.effects);
+            self.releases.check_survivors();
         }
         self.take_behind_gap(io)?;
         let Self { members, logs, order, peers, forks, damage, .. } = self;
@@ -128,6 +129,7 @@ impl Replica {
                 access.index.put(rows::pin_key(&manifest), bytes);
                 crate::pins::cache::unlist(access, &manifest)?;
                 transfers.cancel_fetch(&manifest);
+                releases.note_set(&manifest);
                 news.kept.push(manifest);
                 let outcome = Outcome::Pinned { manifest };
                 done.extend(ticket.map(|ticket| Effect::Done(ticket, outcome)));
@@ -188,6 +190,7 @@ impl Replica {
             self.reissue(tick, io.effects);
             self.settle_unauthorized_newcomers(tick, io.effects);
         }
+        self.releases.relist_survivors(&self.members, &mut self.batch, io.access)?;
         self.logs.sign_staged(&self.keys, &mut self.batch);
         self.sequence_staged(io)?;
         self.transfers.review_holders(&mut self.peers, tick.now_ms, io.effects);

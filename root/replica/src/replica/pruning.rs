@@ -7,12 +7,14 @@ use crate::checkpoints::prune::{
 use crate::collection::Summary;
 use crate::collection::exchange::release_key;
 use crate::collection::garbage::{can_restore_from, exclusive_blocks};
+use crate::collection::survivors::known_file_set;
 use crate::pins::stored_manifests;
 use crate::replica::complete::News;
 use crate::rows::{self, EntryRow, space};
 use crate::{
     Access, Base, Feature, Garbage, Io, JournalBase, JournalStart, Keep, Manifest, PinPurpose,
-    PruneObstacle, Pruned, Release, ReleaseObstacle, ReleaseStatus, Repair, Replica, Result,
+    PruneObstacle, Pruned, Release, ReleaseObstacle, ReleaseStatus, ReleasedFiles, Repair, Replica,
+    Result,
 };
 use rhizome_block::{Cid, Gather};
 use rhizome_cluster::{Certificate, EntryBody};
@@ -191,10 +193,8 @@ impl Replica {
         access: &Access,
         seen: &ChainPosition,
     ) -> Result<Result<(), ReleaseObstacle>> {
-        Ok(if !self.members.may_sign_releases(&self.device()) {
-            Err(ReleaseObstacle::NotAdmin)
-        } else if !self.all_support(Feature::Release) {
-            Err(ReleaseObstacle::Unsupported(self.peers.lacking(&self.members, Feature::Release)))
+        Ok(if let Err(obstacle) = self.may_sign_release(self.release_feature()) {
+            Err(obstacle)
         } else if !self.is_final(access, seen)?
             || !self.seals.not_sealed_since(&self.members, &self.order, access, seen)?.is_empty()
         {
@@ -202,6 +202,52 @@ impl Replica {
         } else {
             Ok(())
         })
+    }
+
+    /// Checks that this device may sign releases, and that all devices support `feature`.
+    ///
+    /// # Errors
+    ///
+    /// Returns the obstacle.
+    pub fn may_sign_release(&self, feature: Feature) -> Result<(), ReleaseObstacle> {
+        if !self.members.may_sign_releases(&self.device()) {
+            Err(ReleaseObstacle::NotAdmin)
+        } else if !self.all_support(feature) {
+            Err(ReleaseObstacle::Unsupported(self.peers.lacking(&self.members, feature)))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Builds of support level 1 ignore the releases of a space.
+    fn release_feature(&self) -> Feature {
+        if self.members.state().is_space() { Feature::FileSets } else { Feature::Release }
+    }
+
+    /// The newest position that all non-dormant trusted devices have attested or passed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn attested_by_all(&self, access: &Access) -> Result<Option<ChainPosition>> {
+        self.seals.attested_by_all(&self.members, &self.order, access)
+    }
+
+    /// The order index of the newest applied release that can delete file sets.
+    #[must_use]
+    pub fn files_released_at(&self) -> Option<u64> {
+        let releases = self.releases.valid_releases(&self.members);
+        let indexes = releases.filter(|(_, it)| it.releases_files()).map(|(_, it)| it.seen.i);
+        indexes.filter(|i| *i <= self.order.applied().i).max()
+    }
+
+    /// The known file sets of which an applied release deletes a file.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn released_files(&self, access: &Access) -> Result<Vec<ReleasedFiles>> {
+        self.releases.released_files(&self.members, access, self.order.applied().i)
     }
 
     /// Whether `seen` is applied here, and nothing suggests that the order will be redone.
@@ -222,6 +268,9 @@ impl Replica {
     /// Fails if the index cannot be read.
     pub fn releases(&self, access: &Access) -> Result<Vec<ReleaseStatus>> {
         let (mut all, mut attested_to) = (Vec::new(), 0);
+        let valid = self.releases.valid_releases(&self.members).map(|(_, one)| one);
+        let urgent = valid.filter(|one| one.files.as_ref().is_some_and(|files| files.urgent));
+        let urgent_to = urgent.map(|one| one.seen.i).max();
         for (id, one) in self.releases.valid_releases(&self.members) {
             if one.seen.i > attested_to
                 && self
@@ -235,7 +284,12 @@ impl Replica {
                 id: *id,
                 is_own: one.author == self.device(),
                 is_settled: one.seen.i <= attested_to && self.is_final(access, &one.seen)?,
-                has_checkpoint: access.index.get(&rows::pin_key(&one.checkpoint))?.is_some(),
+                has_checkpoint: match &one.checkpoint {
+                    Some(checkpoint) => access.index.get(&rows::pin_key(checkpoint))?.is_some(),
+                    None => false,
+                },
+                expires_files: one.files.is_some(),
+                is_urgent: one.files.is_none() || Some(one.seen.i) <= urgent_to,
             });
         }
         Ok(all)
@@ -286,6 +340,7 @@ impl Replica {
             let mut naming = ready.iter().filter(|(_, one)| one.sets.contains(&cid));
             let at = manifest.seen.i;
             let is_garbage = match manifest.purpose {
+                PinPurpose::Attachment if manifest.is_file_set() => false,
                 PinPurpose::Attachment => naming.any(|(_, one)| one.forgets),
                 PinPurpose::Snapshot if at == start || Some(cid) == newest => false,
                 // One that precedes the journal cannot be brought up to date.
@@ -295,6 +350,13 @@ impl Replica {
             };
             if is_garbage {
                 garbage.sets.insert(cid, manifest);
+            }
+        }
+        for set in ready.iter().filter(|(_, one)| one.releases_files()).flat_map(|it| &it.1.sets) {
+            if let Some(manifest) = known_file_set(access, set)?
+                && self.releases.is_relisted(&self.members, access, set)?
+            {
+                garbage.sets.insert(*set, manifest);
             }
         }
         Ok(garbage)
@@ -310,7 +372,7 @@ impl Replica {
         // An older build could not start from the checkpoint that this host would send instead.
         if self.keys.can_read()
             || release.seen.i < self.order.first_position()
-            || !self.all_support(Feature::Release)
+            || !self.all_support(self.release_feature())
             || !can_restore_from(&self.keys, access, release)?
         {
             return Ok(None);

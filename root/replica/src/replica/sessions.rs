@@ -99,7 +99,10 @@ impl Replica {
             Message::Checkpoint { manifest, certificate, required } => {
                 self.take_checkpoint(io, device, (&manifest, certificate), required)?;
             }
-            Message::Releases { ids } => request_releases(io, device, &ids)?,
+            Message::Releases { ids } => {
+                releases.check_survivors();
+                request_releases(io, device, &ids)?;
+            }
             Message::WantReleases { ids } => send_releases(io, device, &ids)?,
             Message::Release { block } => {
                 releases.take_release(members, peers, batch, device, &block, io.effects);

@@ -4,8 +4,8 @@ use super::reform::{LAPTOP, three};
 use super::seal::derive;
 use super::world::World;
 use crate::{
-    Access, Base, Command, Effect, Garbage, Input, Message, PinPurpose, PinSet, Release,
-    RevokeReason,
+    Access, Base, Command, Effect, ExpiredFiles, Garbage, Input, Message, PinPurpose, PinSet,
+    Release, RevokeReason, Survivors,
 };
 use rhizome_block::{Block, Cid, encode};
 use rhizome_identity::DeviceKind::Browser;
@@ -24,9 +24,16 @@ fn checkpoint(world: &mut World) -> Release {
     world.pin(LAPTOP, PinSet { purpose: PinPurpose::Snapshot, root, ..empty });
     world.command(LAPTOP, Command::Seal);
     derive(world, None);
-    let checkpoint = world.pins(LAPTOP).into_keys().find(|cid| !sets.contains(cid)).unwrap();
+    let checkpoint = world.pins(LAPTOP).into_keys().find(|cid| !sets.contains(cid));
     let (seen, certificate) = (base.seen, world.certificates(LAPTOP).pop().unwrap());
-    Release { checkpoint, seen, sets, forgets: true, base: Some((base.blinded(), certificate)) }
+    Release {
+        checkpoint,
+        seen,
+        sets,
+        forgets: true,
+        base: Some((base.blinded(), certificate)),
+        files: None,
+    }
 }
 
 /// A release of one attachment and one checkpoint.
@@ -84,7 +91,7 @@ fn a_release_waits_for_every_device_survives_a_rebuild_and_ends_with_its_author(
 fn a_host_keeps_history_and_checkpoints_until_it_has_the_retained_one() {
     let (mut world, _, cloud) = three();
     let release = release(&mut world);
-    sign(&mut world, Release { checkpoint: Block::raw(vec![2]).cid, ..release });
+    sign(&mut world, Release { checkpoint: Some(Block::raw(vec![2]).cid), ..release });
     assert_eq!(garbage(&world, cloud), (1, false));
 }
 
@@ -111,7 +118,8 @@ fn a_pod_replaces_its_history_with_a_hosts_checkpoint_only_after_a_release() {
     checkpoint(&mut world);
     world.disconnect(phone, cloud);
     let release = checkpoint(&mut world);
-    let manifest = world.fork(cloud).blocks.into_iter().find(|it| it.cid == release.checkpoint);
+    let manifest =
+        world.fork(cloud).blocks.into_iter().find(|it| Some(it.cid) == release.checkpoint);
     let message = Message::Checkpoint {
         manifest: manifest.unwrap().bytes.into(),
         certificate: release.base.clone().unwrap().1,
@@ -138,5 +146,62 @@ fn a_new_browser_that_only_reaches_the_host_starts_from_a_checkpoint_if_it_suppo
         world.connect(browser, cloud);
         world.settle();
         assert_eq!(has_begun(&world, browser), level == 1);
+    }
+}
+
+/// A release of the laptop's only unreleased set, without its first block.
+fn expire_first_file(world: &mut World) -> Release {
+    world.write(LAPTOP, "notes", b"change");
+    world.settle();
+    world.command(LAPTOP, Command::Seal);
+    derive(world, None);
+    let (mut sets, node) = (world.pins(LAPTOP).into_iter(), &world.nodes[LAPTOP]);
+    let (set, (old, _)) = sets.find(|(set, _)| !node.replica.is_released(set)).unwrap();
+    let (seen, survives) = (node.replica.applied(), |it: &Cid| *it != old.blocks[0]);
+    let survivors = vec![Survivors::sign(&node.keys.signing, seen, (set, &old), false, survives)];
+    let files = Some(ExpiredFiles { urgent: false, survivors });
+    Release { checkpoint: None, seen, sets: vec![set], forgets: false, base: None, files }
+}
+
+fn pin_small_files(world: &mut World) {
+    let blocks = Vec::from_iter((1..=3).map(|byte| Block::raw(vec![byte; 10])));
+    world.pin(LAPTOP, PinSet::small_files(blocks.iter().map(|it| it.cid).collect(), blocks));
+    world.settle();
+}
+
+#[test]
+fn a_host_relists_survivors_from_the_releases_alone_in_any_order() {
+    let (mut world, _, cloud) = three();
+    pin_small_files(&mut world);
+    let mut blocks = Vec::new();
+    let first = expire_first_file(&mut world);
+    world.disconnect(LAPTOP, cloud);
+    blocks.push(first.clone().sign(&world.nodes[LAPTOP].keys.signing));
+    sign(&mut world, first);
+    blocks.push(expire_first_file(&mut world).sign(&world.nodes[LAPTOP].keys.signing));
+    assert_eq!(world.pins(cloud).len(), 1);
+
+    let laptop = world.nodes[LAPTOP].replica.device();
+    world.step(cloud, Input::PeerUp(laptop));
+    for block in blocks.into_iter().rev() {
+        world.step(cloud, Input::PeerSaid(laptop, Message::Release { block: block.bytes.into() }));
+    }
+    let mut sets = world.pins(cloud);
+    sets.retain(|set, _| !world.nodes[cloud].replica.is_released(set));
+    let listed = Vec::from_iter(sets.into_values().map(|(manifest, _)| manifest.blocks));
+    assert_eq!(listed, [[Block::raw(vec![3; 10]).cid]]);
+}
+
+#[test]
+fn a_file_set_stays_if_the_manifest_of_its_survivors_is_invalid() {
+    for (is_valid, expected) in [(true, 1), (false, 0)] {
+        let (mut world, phone, cloud) = three();
+        pin_small_files(&mut world);
+        let release = expire_first_file(&mut world);
+        // The laptop has signed the survivors.
+        world.command(if is_valid { LAPTOP } else { phone }, Command::Release(Box::new(release)));
+        world.settle();
+        assert_eq!(world.nodes[cloud].replica.release_ids().len(), 1);
+        assert_eq!(garbage(&world, cloud), (expected, false));
     }
 }

@@ -42,13 +42,22 @@ pub(super) fn in_events(
                 found.add_event(&payload.body);
                 continue;
             }
-            // An intact event that its own key does not decrypt has no effect on any device.
-            let event = replica.event(access, &log, seq)?;
-            let secret = event.and_then(|event| replica.keys().secret_of(&event.header.epoch));
-            found.is_incomplete |= secret.is_none();
+            found.is_incomplete |= !is_void(replica, access, &log, seq)?;
         }
     }
     Ok(found)
+}
+
+/// Whether an event without a readable payload is intact, and its key is known. It then has no
+/// effect on any device.
+pub(super) fn is_void(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    log: &LogId,
+    seq: u64,
+) -> Result<bool, ReplicaError> {
+    let event = replica.event(access, log, seq)?;
+    Ok(event.and_then(|event| replica.keys().secret_of(&event.header.epoch)).is_some())
 }
 
 /// Returns `None` if a part of the checkpoint is unreadable.
@@ -72,12 +81,17 @@ fn add_checkpoint(
     Some(())
 }
 
-/// The stored attachments.
+/// Whether a set is an attachment other than a file set.
+pub(super) fn is_ordinary(manifest: &Manifest) -> bool {
+    manifest.purpose == PinPurpose::Attachment && !manifest.is_file_set()
+}
+
+/// The stored ordinary attachments.
 pub(super) fn attachments(
     access: &Access<'_, '_>,
 ) -> Result<impl Iterator<Item = (Cid, Manifest)> + use<>, ReplicaError> {
     let sets = known_sets(access.index)?.into_iter().map(|(cid, (manifest, _))| (cid, manifest));
-    Ok(sets.filter(|(_, manifest)| manifest.purpose == PinPurpose::Attachment))
+    Ok(sets.filter(|(_, manifest)| is_ordinary(manifest)))
 }
 
 /// The candidate attachments that contain one of `links`, and a block that no other attachment

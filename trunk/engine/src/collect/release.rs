@@ -44,11 +44,12 @@ pub fn release_history(
     let mut base = base.zip(replica.certificate_at(access, seen.i)?);
     let parts = sets.chunks(RELEASE_SETS_MAX).chain(sets.is_empty().then_some(&[][..]));
     let release = |sets: &[Cid]| Release {
-        checkpoint,
+        checkpoint: Some(checkpoint),
         seen,
         sets: sets.to_vec(),
         forgets: true,
         base: base.take(),
+        files: None,
     };
     Ok(replica.may_release(access, &seen)?.map(|()| parts.map(release).collect()))
 }
@@ -81,5 +82,6 @@ pub fn release_checkpoints(
     known.retain(|_, (manifest, _)| manifest.seen.i < seen.i);
     let sets: Vec<Cid> = known.into_keys().take(RELEASE_SETS_MAX).collect();
     let is_due = sets.len() >= count_min.max(1) && replica.may_release(access, &seen)?.is_ok();
-    Ok(is_due.then_some(Release { checkpoint, seen, sets, forgets: false, base: None }))
+    let (checkpoint, base, files) = (Some(checkpoint), None, None);
+    Ok(is_due.then_some(Release { checkpoint, seen, sets, forgets: false, base, files }))
 }

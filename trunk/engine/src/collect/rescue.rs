@@ -1,6 +1,7 @@
 //! Rescues released attachments that turn out to be referenced, for example by a device that was
 //! offline. Peers reject a released manifest, so the blocks are pinned under a new one.
 
+use super::file_rescue::FileRescuer;
 use super::references;
 use rhizome_block::Cid;
 use rhizome_log::LogId;
@@ -13,15 +14,40 @@ pub struct Rescuer {
     releases: Vec<Cid>,
     /// The scanned events; `None` if no released attachment is stored here.
     heads: Option<BTreeMap<LogId, u64>>,
+    files: FileRescuer,
 }
 
 impl Rescuer {
+    /// Does a short part of the next [`Self::scan`], so that a driver can write in between.
+    /// Returns whether no such part is left.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index or the journal cannot be read.
+    pub fn prepare(
+        &mut self,
+        replica: &Replica,
+        access: &Access<'_, '_>,
+    ) -> Result<bool, ReplicaError> {
+        self.files.advance(replica, access)
+    }
+
     /// The sets that the driver must pin. If that fails, it starts over with a new `Rescuer`.
     ///
     /// # Errors
     ///
     /// Fails if the index or the journal cannot be read.
     pub fn scan(
+        &mut self,
+        replica: &Replica,
+        access: &Access<'_, '_>,
+    ) -> Result<Vec<PinSet>, ReplicaError> {
+        let mut sets = self.scan_attachments(replica, access)?;
+        sets.extend(self.files.rescue(replica, access)?);
+        Ok(sets)
+    }
+
+    fn scan_attachments(
         &mut self,
         replica: &Replica,
         access: &Access<'_, '_>,
@@ -46,7 +72,7 @@ impl Rescuer {
             }
             None => None,
         };
-        *self = Self { releases, heads: found.is_some().then(|| replica.held_heads()) };
+        (self.releases, self.heads) = (releases, found.is_some().then(|| replica.held_heads()));
         let Some(found) = found.filter(|it| !it.links.is_empty()) else { return Ok(Vec::new()) };
         let needed = references::only_in(access, &found.links, is_released)?.into_iter();
         // Naming the old manifest guarantees that the new one differs from it.

@@ -76,7 +76,10 @@ impl Source {
 }
 
 impl Device {
-    fn read<T>(&self, read: impl FnOnce(&rhizome_replica::Replica, &Access<'_, '_>) -> T) -> T {
+    pub(super) fn read<T>(
+        &self,
+        read: impl FnOnce(&rhizome_replica::Replica, &Access<'_, '_>) -> T,
+    ) -> T {
         let access = Access { index: &mut Overlay::new(&self.index), blocks: &self.shelf };
         read(self.engine.replica(), &access)
     }

@@ -29,7 +29,8 @@ fn a_manifest_with_only_the_root_does_not_replace_a_referenced_attachment() {
     device.work(Input::Write(Write { ticket: Ticket(1), app, schema: None, body })).unwrap();
     device.checkpoint();
     let seen = device.engine.replica().applied();
-    let release = Release { checkpoint: link, seen, sets, forgets: true, base: None };
+    let release =
+        Release { checkpoint: Some(link), seen, sets, forgets: true, base: None, files: None };
     device.work(Input::Command(Ticket(4), Command::Release(Box::new(release)))).unwrap();
 
     let Device { engine, index, shelf, .. } = &device;

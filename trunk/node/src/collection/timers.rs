@@ -34,6 +34,12 @@ impl Grace {
     }
 }
 
+impl Timers {
+    pub(super) fn has_grace_period(&self) -> bool {
+        self.releases.values().any(|grace| !grace.handled)
+    }
+}
+
 impl Default for Timers {
     fn default() -> Self {
         Self { version: Self::VERSION, releases: BTreeMap::new(), absences: BTreeMap::new() }
@@ -90,7 +96,14 @@ mod tests {
     #[test]
     fn a_grace_period_survives_restarts_and_repeated_checks() {
         let (dir, id) = (tempfile::tempdir().unwrap(), Cid::of(Codec::DagCbor, b"release"));
-        let all = [ReleaseStatus { id, is_own: false, is_settled: true, has_checkpoint: true }];
+        let all = [ReleaseStatus {
+            id,
+            is_own: false,
+            is_settled: true,
+            has_checkpoint: true,
+            expires_files: false,
+            is_urgent: true,
+        }];
         let is_over = |day| !track(&JsonFile::open(dir.path()), &all, day * DAY_MS).is_empty();
         assert_eq!([100, 100, 3, 113, 114].map(is_over), [false, false, false, false, true]);
     }
