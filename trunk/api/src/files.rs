@@ -20,7 +20,7 @@ pub struct FolderInfo {
     pub name: String,
     /// Whether its Markdown files are the documents of `notes`.
     pub notes: bool,
-    /// The retention of ended versions, in days. Versions do not expire yet.
+    /// The retention of ended versions, in days.
     pub keep_days: u32,
 }
 

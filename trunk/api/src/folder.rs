@@ -100,8 +100,11 @@ pub struct FolderStatus {
     pub space_name: Option<String>,
     /// Whether its Markdown files are the documents of `notes`.
     pub notes: bool,
-    /// The retention of ended versions, in days. Versions do not expire yet.
+    /// The retention of ended versions, in days.
     pub keep_days: u32,
+    /// Why old versions cannot expire now, if this device has tried.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub expiry_waits: Option<String>,
     /// Its directory. Null if this device does not sync it.
     #[serde(default)]
     pub dir: Option<String>,
@@ -301,6 +304,41 @@ pub struct KeepRequest {
     pub folder: String,
     /// The number of days, from 1 to 36,500.
     pub days: u32,
+}
+
+/// Deletes ended versions for good, on all devices, without waiting for the retention.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderExpireRequest")]
+pub struct ExpireRequest {
+    /// The folder.
+    pub folder: String,
+    /// Only the versions of deleted files.
+    #[serde(default)]
+    pub trash: bool,
+    /// Only the versions that ended at least this many milliseconds ago.
+    #[serde(default)]
+    pub older_than_ms: Option<u64>,
+    /// Report the result without changing anything.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+/// The versions that were deleted.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderExpireAnswer")]
+pub struct ExpireAnswer {
+    /// Their number.
+    pub versions: u64,
+    /// The size of the contents that no other version of the folder has.
+    pub bytes: u64,
+    /// Why this device may not delete versions. It still frees contents that expired earlier.
+    #[serde(default)]
+    pub refused: Option<String>,
+    /// Why the space is not freed yet. The pod keeps trying.
+    #[serde(default)]
+    pub waiting: Option<String>,
+    /// Whether nothing was changed.
+    pub dry_run: bool,
 }
 
 /// Cancels held deletions: the files return to this disk, or to the other devices.

@@ -737,6 +737,9 @@ methods! {
     /// Selects the paths of a folder that are written to this disk.
     FolderOnly = "folder.only": folder::OnlyRequest => folder::FolderStatus
         { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Deletes a folder's old versions or empties its trash, and frees the space.
+    FolderExpire = "folder.expire": folder::ExpireRequest => folder::ExpireAnswer
+        { apps: No, space: Named, lens: No, console: No, audit: No };
     /// Sets how long a folder keeps ended versions.
     FolderKeep = "folder.keep": folder::KeepRequest => folder::FolderStatus
         { apps: No, space: Named, lens: No, console: Yes, audit: No };

@@ -5,6 +5,7 @@
 pub(crate) mod browse;
 pub(crate) mod content;
 pub(crate) mod edit;
+mod expire;
 pub(crate) mod folders;
 mod lineage;
 mod notes;
@@ -12,6 +13,7 @@ pub(crate) mod restore;
 mod versions;
 mod writer;
 
+pub use expire::{Expired, Expiry};
 pub use folders::{find_folder, folder_info, folder_name, folders, save_folder};
 pub(crate) use notes::check_bindable;
 pub use notes::check_vault;

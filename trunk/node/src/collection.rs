@@ -1,15 +1,18 @@
 //! Schedules garbage collection, on devices and for the tenants of a host.
 //!
 //! Another device's release takes effect after a grace period, during which the user can remove a
-//! stolen admin. A tenant that is short of quota does not wait.
+//! stolen admin. A tenant that is short of quota does not wait. After automatic file expiry, every
+//! replica waits, because an absent device may still need the only copy.
 //!
 //! In this folder:
 //!
 //! - `timers`: the stored start of each grace period and absence
+//! - `expiry`: deleting old file versions and releasing their contents
 //! - `refetch`: downloading a released attachment that is referenced again
 //! - `dormancy`: marking absent devices as away, so that they do not block collection
 
 pub(crate) mod dormancy;
+pub mod expiry;
 pub(crate) mod refetch;
 mod timers;
 
@@ -27,7 +30,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_engine::{Rescuer, Sweep};
 use rhizome_home::json_file::JsonFile;
 use rhizome_home::{IdentityHome, clock};
-use rhizome_replica::{CloseReason, Command, ReleaseStatus, Replica};
+use rhizome_replica::{Access, CloseReason, Command, ReleaseStatus, Replica, ReplicaError};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use timers::Timers;
@@ -52,6 +55,7 @@ static REWRITES: Semaphore = Semaphore::const_new(1);
 /// The collection state of an open identity.
 pub(crate) struct Collector {
     timers: JsonFile<Timers>,
+    expiry: expiry::Schedule,
     rescuer: Mutex<Rescuer>,
     /// The inputs of the last sweep: due releases, whether the quota was full, and the hour.
     swept: Mutex<(Vec<ReleaseStatus>, bool, u64)>,
@@ -62,6 +66,7 @@ impl Collector {
     pub(crate) fn open(home: &IdentityHome) -> Self {
         Self {
             timers: JsonFile::open(home.dir()),
+            expiry: expiry::Schedule::open(home),
             rescuer: Mutex::default(),
             swept: Mutex::default(),
             imports: Arc::default(),
@@ -110,7 +115,9 @@ pub async fn collect(identity: &Identity, now_ms: u64) -> Result<u64, ApiError> 
     let expired = block_in_place(|| timers::track(&collector.timers, &releases, now_ms));
     let (is_tight, is_full) =
         (quota.is_some_and(Quota::is_tight), quota.is_some_and(Quota::is_full));
-    releases.retain(|one| one.is_settled && (one.is_own || is_tight || expired.contains(&one.id)));
+    releases.retain(|one| {
+        one.is_settled && (one.is_urgent && (one.is_own || is_tight) || expired.contains(&one.id))
+    });
     let inputs = (releases, is_full, now_ms / RETRY_MS);
     let mut freed = 0;
     if *swept != inputs {
@@ -168,10 +175,12 @@ async fn update_quota(identity: &Identity) -> Result<(), ApiError> {
 pub(crate) async fn rescue(identity: &Identity) -> Result<(), ApiError> {
     let mut guard = identity.collector.rescuer.lock().await;
     let mut rescuer = std::mem::take(&mut *guard);
-    let scan =
-        identity.handle.look(move |replica, access| (rescuer.scan(replica, access), rescuer));
-    let (sets, rescuer) = scan.await?;
-    for set in sets.map_err(|error| api_error::replica(&error))? {
+    let sets;
+    (sets, rescuer) = in_slices(identity, rescuer, |rescuer, replica, access| {
+        rescuer.prepare(replica, access)?.then(|| rescuer.scan(replica, access)).transpose()
+    })
+    .await?;
+    for set in sets {
         tracing::info!(blocks = set.cids.len(), "keeping a released attachment that is in use");
         match identity.handle.pin(set).await {
             // An incomplete attachment must not hold up the others.
@@ -181,6 +190,25 @@ pub(crate) async fn rescue(identity: &Identity) -> Result<(), ApiError> {
     }
     *guard = rescuer;
     Ok(())
+}
+
+/// One slice of a long read. It returns the result after the last.
+type Slice<S, T> = fn(&mut S, &Replica, &Access<'_, '_>) -> Result<Option<T>, ReplicaError>;
+
+/// Repeats `slice` on the actor, which handles writes in between.
+async fn in_slices<S: Send + 'static, T: Send + 'static>(
+    identity: &Identity,
+    mut state: S,
+    slice: Slice<S, T>,
+) -> Result<(T, S), ApiError> {
+    loop {
+        let look = identity.handle.look(move |it, access| (slice(&mut state, it, access), state));
+        let (result, advanced) = look.await?;
+        match result.map_err(|error| api_error::replica(&error))? {
+            Some(result) => return Ok((result, advanced)),
+            None => state = advanced,
+        }
+    }
 }
 
 /// On an admin device, releases the checkpoints before the newest two.
@@ -210,8 +238,9 @@ pub(crate) async fn run(weak: Weak<Identity>, keeps_all: bool) {
         }
         let result = result.and(reclaimer.run_if_due(&identity).await);
         let error = result.err().filter(|_| !identity.handle.ask.is_closed());
-        // Spaces release nothing, so no timer is waiting there.
-        let idle = if identity.is_space() { Duration::MAX } else { IDLE_INTERVAL };
+        // A pod may have many spaces, so they wake only for a grace period.
+        let sleeps = identity.is_space() && !identity.collector.timers.now().has_grace_period();
+        let idle = if sleeps { Duration::MAX } else { IDLE_INTERVAL };
         drop(identity);
         match error {
             Some(error) => {

@@ -152,6 +152,13 @@ impl Pod {
         self.node.identities()
     }
 
+    /// The open spaces. Not part of the stable interface.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn spaces(&self) -> Vec<Arc<Identity>> {
+        self.node.spaces()
+    }
+
     /// The owner's selected identity, or the only one.
     ///
     /// # Errors

@@ -9,6 +9,7 @@ use rhizome_api::{ApiError, Problem, word};
 use rhizome_files::{Folder, Kind, NOTES};
 use rhizome_handlers::files::{Versions, folder_info, folders};
 use rhizome_home::blocking::block_in_place;
+use rhizome_node::collection::expiry;
 use rhizome_node::{Caller, Identity, Node};
 use rhizome_request::DEFAULT_APP;
 use rhizome_request::walk::Walk;
@@ -158,6 +159,7 @@ impl Known {
             space_name,
             notes: info.notes,
             keep_days: info.keep_days,
+            expiry_waits: self.replica.as_deref().and_then(expiry::obstacle),
             ..FolderStatus::default()
         };
         let mut is_counted = false;

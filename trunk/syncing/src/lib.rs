@@ -39,6 +39,7 @@ pub fn register(features: &mut Features, options: &PodOptions) {
         plain FolderCache => methods::cache;
         plain FolderOnly => methods::only;
         plain FolderKeep => methods::keep;
+        plain FolderExpire => methods::expire;
     }
 }
 

@@ -14,16 +14,20 @@ use crate::list::Entry;
 use crate::worker::{self, Worker};
 use rhizome_api::files::Changed;
 use rhizome_api::folder::{
-    FolderRequest, FolderStatus, KeepRequest, ListAnswer, OnlyRequest, RestoreRequest,
-    StatusRequest,
+    ExpireAnswer, ExpireRequest, FolderRequest, FolderStatus, KeepRequest, ListAnswer, OnlyRequest,
+    RestoreRequest, StatusRequest,
 };
 use rhizome_api::{ApiError, Problem};
 use rhizome_directory::{read_marker, remove_marker};
 use rhizome_files::{Folder, KEEP_DAYS_MAX, RelPath};
 use rhizome_folder::{Decision, Marker};
-use rhizome_handlers::files::{note_change, parse_path, parse_scope, save_folder};
+use rhizome_handlers::files::{
+    Expiry, Versions, note_change, parse_path, parse_scope, save_folder,
+};
 use rhizome_home::blocking::block_in_place;
-use rhizome_node::{Caller, Node};
+use rhizome_home::clock;
+use rhizome_node::collection::expiry::expire_now;
+use rhizome_node::{Caller, Identity, Node};
 use std::io::ErrorKind;
 use std::sync::Arc;
 
@@ -152,13 +156,29 @@ pub(crate) async fn keep(caller: &Caller, request: KeepRequest) -> Result<Folder
         return Err(ApiError::new(Problem::INVALID, message));
     }
     let (node, known) = (caller.node(), catalog::find(caller, &request.folder)?);
-    let replica = match &known.replica {
-        Some(replica) => Arc::clone(replica),
-        None => worker::replica_of(node, known.synced()?)?,
-    };
+    let replica = replica_of(node, &known)?;
     let folder = Folder { keep_days: Some(request.days), ..known.folder.clone() };
     save_folder(&*replica, &folder).await?;
     Known { folder, ..known }.status(node)
+}
+
+pub(crate) async fn expire(
+    caller: &Caller,
+    request: ExpireRequest,
+) -> Result<ExpireAnswer, ApiError> {
+    let known = catalog::find(caller, &request.folder)?;
+    let replica = replica_of(caller.node(), &known)?;
+    let ended_before_ms = request.older_than_ms.map(|ms| clock::now_ms().saturating_sub(ms));
+    let expiry = Expiry { confirmed_by: None, ended_before_ms, only_trash: request.trash };
+    let versions = Versions::new(&*replica, known.folder.id());
+    expire_now(&replica, versions, expiry, request.dry_run).await
+}
+
+fn replica_of(node: &Node, known: &Known) -> Result<Arc<Identity>, ApiError> {
+    match &known.replica {
+        Some(replica) => Ok(Arc::clone(replica)),
+        None => worker::replica_of(node, known.synced()?),
+    }
 }
 
 /// The named folder, or else all that this device syncs.

@@ -249,7 +249,9 @@ fn update_of(
     if let Some(id) = &id {
         copies.remove(id);
     }
-    let Some(fields) = fields else { return id.map(Update::Gone) };
+    let Some(fields) = fields.filter(|it| !Versions::is_remnant(it)) else {
+        return id.map(Update::Gone);
+    };
     Some(match Versions::decode(path, fields) {
         Ok(version) => {
             copies.extend(id.filter(|_| is_conflict_copy(&version)));

@@ -6,6 +6,7 @@ mod commands;
 mod conflicts;
 mod crashes;
 mod editors;
+mod expiry;
 pub mod harness;
 mod hazards;
 mod notes;

@@ -118,6 +118,8 @@ const OTHERS: &[(&str, &str)] = &[
     ("quarantine.md", "trunk/node/fixtures/quarantine-back-v1.cbor"),
     ("quarantine.md", "trunk/node/fixtures/quarantine-hidden-v1.cbor"),
     ("recovery-kit.md", "root/identity/fixtures/recovery-kit.v1.txt"),
+    ("release.md", "root/replica/fixtures/release-v2.cbor"),
+    ("release.md", "trunk/node/fixtures/expiry-v1.json"),
     ("run.md", "root/log/fixtures/run-v1.cbor"),
     ("sealed-block.md", "root/seal/fixtures/sealed-block-v1.bin"),
     ("segment.md", "root/store/fixtures/segment-1.car"),

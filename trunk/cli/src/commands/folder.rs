@@ -1,5 +1,6 @@
 //! `rhizome folder`: its arguments, and the verbs that change how a folder syncs.
 
+mod expire;
 mod history;
 mod locate;
 pub(super) mod time;
@@ -92,7 +93,7 @@ pub(crate) enum FolderCommand {
     },
     /// Restore deleted files, a version, or a folder as it was at a time.
     Restore(history::RestoreArgs),
-    /// Set how long to keep old versions; they do not expire yet.
+    /// Set how long to keep old versions and deleted files.
     Keep {
         #[command(flatten)]
         named: Named,
@@ -100,6 +101,8 @@ pub(crate) enum FolderCommand {
         #[arg(value_parser = read_days)]
         days: u32,
     },
+    /// Delete old versions and deleted files now, to free space.
+    Expire(expire::ExpireArgs),
 }
 
 /// The argument of the verbs that act on a whole folder.
@@ -172,6 +175,7 @@ impl FolderCommand {
             Self::Trash { .. } => api::FilesTrash::NAME,
             Self::Restore(args) => args.method(),
             Self::Keep { .. } => api::FolderKeep::NAME,
+            Self::Expire(_) => api::FolderExpire::NAME,
         }
     }
 }
@@ -217,6 +221,7 @@ pub(super) async fn perform(command: FolderCommand, context: &Context) -> Result
         C::History { path } => history::versions(&path, context).await?,
         C::Trash { folder } => history::trash(&folder, context).await?,
         C::Restore(args) => return history::restore(args, context).await,
+        C::Expire(args) => return expire::perform(args, context).await,
         C::Keep { named, days } => {
             let at = Location::of_folder(&named.folder, context).await?;
             let request = KeepRequest { folder: at.key(), days };

@@ -7,7 +7,9 @@ use crate::format::{ago, bytes, count, counted};
 use crate::look::{Look, Tone, clean_line};
 use crate::render::done;
 use crate::table::Table;
-use rhizome_api::folder::{AddAnswer, FolderStatus, ListAnswer, Phase, Preview, State};
+use rhizome_api::folder::{
+    AddAnswer, ExpireAnswer, FolderStatus, ListAnswer, Phase, Preview, State,
+};
 use rhizome_api::word;
 
 /// How many paths of a list are shown; `--json` has more.
@@ -135,6 +137,7 @@ fn details(folder: &FolderStatus, look: &Look) -> String {
     } else if folder.pending > 0 {
         lines.push(format!("{} waiting", counted(folder.pending, "change is", "changes are")));
     }
+    lines.extend(folder.expiry_waits.as_ref().map(|why| format!("expiry is waiting: {why}")));
     if !folder.only.is_empty() {
         lines.push(format!("only: {}", folder.only.join(", ")));
     }
@@ -304,8 +307,24 @@ pub(crate) fn selected(folder: &FolderStatus, look: &Look) -> String {
 
 pub(crate) fn retention(folder: &FolderStatus, look: &Look) -> String {
     let (name, days) = (&folder.name, counted(folder.keep_days.into(), "day", "days"));
-    let text = format!("{name} keeps old versions for at least {days}. They do not expire yet.");
-    done(&text, look)
+    done(&format!("{name} keeps old versions and deleted files for at least {days}."), look)
+}
+
+pub(crate) fn old_versions(answer: &ExpireAnswer) -> String {
+    format!("{} ({})", counted(answer.versions, "old version", "old versions"), bytes(answer.bytes))
+}
+
+/// The response to `folder expire`.
+pub(crate) fn expired(answer: &ExpireAnswer, look: &Look) -> String {
+    let versions = old_versions(answer);
+    match (&answer.refused, &answer.waiting) {
+        (Some(reason), _) => format!("No version can be deleted: {}.\n", clean_line(reason)),
+        _ if answer.dry_run => format!("Would delete {versions}.\n"),
+        (None, Some(reason)) => {
+            format!("Deleted {versions}.\nThe space returns later; {}.\n", clean_line(reason))
+        }
+        (None, None) => done(&format!("Deleted {versions}."), look),
+    }
 }
 
 #[cfg(test)]

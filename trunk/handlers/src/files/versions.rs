@@ -71,6 +71,13 @@ impl<'a> Versions<'a> {
             .map_err(|error| Rejected { id: path.id().to_owned(), error })
     }
 
+    /// Whether a document has only times, because a device ended a version that had expired
+    /// elsewhere. It counts as deleted.
+    #[must_use]
+    pub fn is_remnant(fields: &Fields) -> bool {
+        fields.contains_key("until") && fields.keys().all(|name| name == "from" || name == "until")
+    }
+
     /// Reads one document.
     ///
     /// # Errors
@@ -78,10 +85,12 @@ impl<'a> Versions<'a> {
     /// Fails if the index is unreadable.
     pub fn get(self, id: VersionId) -> Result<Stored, ApiError> {
         let record = self.record(id)?;
-        Ok(match record.value.map(|fields| Self::decode(&self.folder.version(id), &fields)) {
+        let is_written = record.value.is_some() || record.stamps.own.is_some();
+        let value = record.value.filter(|fields| !Self::is_remnant(fields));
+        Ok(match value.map(|fields| Self::decode(&self.folder.version(id), &fields)) {
             Some(Ok(version)) => Stored::Version(Box::new(version)),
             Some(Err(rejected)) => Stored::Rejected(rejected),
-            None if record.stamps.own.is_some() => Stored::Tombstone,
+            None if is_written => Stored::Tombstone,
             None => Stored::Absent,
         })
     }
@@ -95,7 +104,7 @@ impl<'a> Versions<'a> {
         self.replica.blocking(|| {
             let index = self.replica.snapshot(Rows::Documents);
             Walk::new(&*index, APP, Some(&self.folder.versions()), None).each(|path, record| {
-                if let Some(fields) = record.value {
+                if let Some(fields) = record.value.filter(|it| !Self::is_remnant(it)) {
                     visit(Self::decode(&path, &fields));
                 }
                 true

@@ -84,6 +84,14 @@ impl<'a> Writer<'a> {
         Ok(())
     }
 
+    /// Deletes the document of an ended version.
+    pub(super) async fn delete(&mut self, id: VersionId) -> Result<(), ApiError> {
+        self.flush_if_full().await?;
+        self.bytes += MUTATION_BYTES;
+        self.ops.push(Mutation::delete(self.versions.folder().version(id)));
+        Ok(())
+    }
+
     /// Writes the rest, and waits until it reaches a durability level.
     ///
     /// # Errors

@@ -3,13 +3,16 @@
 //! A browser can return with a reference to a released attachment that only a host still stores.
 //! Neither can rescue it, so a pod requests its blocks and pins them under a new manifest.
 
+use crate::api_error;
 use crate::documents::totals::Totals;
 use crate::identity::facts::Facts;
 use crate::identity::{Identity, pins};
 use rhizome_api::ApiError;
 use rhizome_block::tree::{TreeRef, Walk as Tree};
 use rhizome_block::{BLOCK_BYTES_MAX, Cid, Link};
-use rhizome_replica::PinSet;
+use rhizome_engine::FILES_APP;
+use rhizome_log::Overlay;
+use rhizome_replica::{PinSet, known_sets, released_sets};
 use rhizome_request::walk::Walk;
 use rhizome_schema::BlobRef;
 use rhizome_seal::open_block;
@@ -43,30 +46,60 @@ pub(crate) async fn run(weak: Weak<Identity>) {
 }
 
 async fn refetch(identity: &Identity) -> Result<(), ApiError> {
-    let is_due = identity.handle.look(|replica, _| {
-        replica.forgotten_before().is_some_and(|seen| seen.i <= replica.applied().i)
-            && replica.blocks_awaited() == 0
-    });
+    let is_due = identity
+        .handle
+        .look(|replica, _| replica.files_released_at().is_some() && replica.blocks_awaited() == 0);
     if identity.links().is_empty() || identity.is_half_restored() || !is_due.await? {
         return Ok(());
     }
     let facts = Facts::of(identity).await?;
-    for blob in block_in_place(|| missing(identity, &facts))? {
+    let (attachments, files) = block_in_place(|| {
+        let files = unlisted(identity, &facts, missing(identity, &facts, true)?)?;
+        Ok::<_, ApiError>((missing(identity, &facts, false)?, files))
+    })?;
+    let files = files.into_iter().map(|blob| (blob, true));
+    for (blob, is_file) in attachments.into_iter().map(|blob| (blob, false)).chain(files) {
+        let new_set = if is_file { PinSet::files } else { PinSet::attachment };
         if let Some(cids) = download(identity, &blob).await {
-            identity.handle.pin(PinSet::attachment(Vec::from_iter(cids), Vec::new())).await?;
+            identity.handle.pin(new_set(Vec::from_iter(cids), Vec::new())).await?;
         }
     }
     Ok(())
 }
 
-/// The attachments of documents and conflicts that are not stored here.
-fn missing(identity: &Identity, facts: &Facts) -> Result<Vec<BlobRef>, ApiError> {
+/// The files that are in no unreleased set. None while a host has a set whose manifest is unknown.
+fn unlisted(
+    identity: &Identity,
+    facts: &Facts,
+    mut files: Vec<BlobRef>,
+) -> Result<Vec<BlobRef>, ApiError> {
+    if files.is_empty() {
+        return Ok(files);
+    }
+    let (index, failed) = (identity.handle.index(), |error| api_error::replica(&error));
+    let mut sets = known_sets(&Overlay::new(index)).map_err(failed)?;
+    for host in facts.others().filter(|it| !it.trusted) {
+        if pins::acknowledged(index, &host.id)?.iter().any(|set| !sets.contains_key(set)) {
+            return Ok(Vec::new());
+        }
+    }
+    let is_live = |author: &_| facts.members.get(author).is_some_and(|it| it.live);
+    let released = released_sets(&Overlay::new(index), is_live).map_err(failed)?;
+    sets.retain(|set, _| !released.contains(set));
+    let listed: BTreeSet<Cid> = sets.into_values().flat_map(|(it, _)| it.blocks).collect();
+    files.retain(|file| !listed.contains(&file.link));
+    Ok(files)
+}
+
+/// The attachments of documents and conflicts that are not stored here: those of file versions, or
+/// all others.
+fn missing(identity: &Identity, facts: &Facts, of_files: bool) -> Result<Vec<BlobRef>, ApiError> {
     let (index, totals, mut blobs) =
         (identity.handle.index(), Totals::of(identity, facts)?, vec![]);
     if totals.missing(index)? == 0 && totals.conflicted.is_empty() {
         return Ok(blobs);
     }
-    for app in facts.apps() {
+    for app in facts.apps().into_iter().filter(|app| (app == FILES_APP) == of_files) {
         Walk::new(index, &app, None, None).each_record(|_, record| {
             let values = record.value.iter().flat_map(|fields| fields.values());
             let lost = record.conflicts.iter().filter_map(|conflict| conflict.lost.as_ref());

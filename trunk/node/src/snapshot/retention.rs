@@ -75,9 +75,9 @@ pub async fn prune(caller: &Caller, request: PruneRequest) -> Result<PruneAnswer
     Ok(answer)
 }
 
-async fn explain(identity: &Identity, obstacle: &ReleaseObstacle) -> String {
-    if identity.is_space() {
-        return "spaces do not support deleting them".to_owned();
+pub(crate) async fn explain(identity: &Identity, obstacle: &ReleaseObstacle) -> String {
+    if identity.is_space() && *obstacle == ReleaseObstacle::NotAdmin {
+        return "only an owner of the space can free its storage".to_owned();
     }
     let ReleaseObstacle::Unsupported(devices) = obstacle else { return obstacle.to_string() };
     let mut names = Vec::new();
@@ -206,6 +206,16 @@ impl Identity {
     ) -> Result<(), ApiError> {
         Tidier { policy, put_off: PUT_OFF_MAX }.look_after(self, false, now_ms).await
     }
+
+    /// Deletes the released data that is due at a given time, and returns the bytes freed.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the identity is closed or its store is damaged.
+    #[doc(hidden)]
+    pub async fn collect_garbage(&self, now_ms: u64) -> Result<u64, ApiError> {
+        collection::collect(self, now_ms).await
+    }
 }
 
 /// In a space, only owners create checkpoints.
@@ -249,6 +259,9 @@ impl Tidier {
         }
         if !keeps_all && let Err(error) = collection::release_checkpoints(identity).await {
             tracing::warn!(%error, "cannot release old checkpoints");
+        }
+        if !keeps_all && let Err(error) = collection::expiry::check(identity, now_ms).await {
+            tracing::warn!(%error, "cannot expire old file versions");
         }
         let keeper = identity.handle.look(|replica, _| {
             let mut devices = replica.control().state().devices();

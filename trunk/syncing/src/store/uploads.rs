@@ -8,6 +8,7 @@ use rhizome_files::BlobRef;
 use rhizome_folder::StoreError;
 use rhizome_home::disk_space::folder_bytes;
 use rhizome_node::Identity;
+use rhizome_node::collection::expiry::urgently_released_bytes;
 use rhizome_node::documents::attachments::{Sealer, Sealing};
 use rhizome_replica::PinSet;
 use std::io::{ErrorKind, Read};
@@ -124,13 +125,26 @@ impl Uploads {
             return Err(StoreError::Full);
         }
         let Some(quota) = quota else { return Ok(()) };
-        let measure = || folder_bytes(&self.replica.home.store_dir().join("segments"));
-        if *self.stored_bytes.get_or_insert_with(measure) + size > quota / 100 * QUOTA_PERCENT {
+        let stored = self.stored_bytes.map_or_else(|| self.estimate_hosted_bytes(quota), Ok)?;
+        if *self.stored_bytes.insert(stored) + size > quota / 100 * QUOTA_PERCENT {
             let quota = format::bytes(quota);
-            let reason = format!("the file does not fit into the cloud peer's quota of {quota}");
+            let reason = format!(
+                "the file does not fit into the cloud peer's quota of {quota}; \
+                 `rhizome folder expire` deletes old versions"
+            );
             return Err(StoreError::Content(reason));
         }
         Ok(())
+    }
+
+    /// Above half of its quota, a host does not wait for the grace period, as this device may.
+    fn estimate_hosted_bytes(&self, quota: u64) -> Result<u64, StoreError> {
+        let stored = folder_bytes(&self.replica.home.store_dir().join("segments"));
+        if stored <= quota / 2 {
+            return Ok(stored);
+        }
+        let released = self.runtime.block_on(urgently_released_bytes(&self.replica));
+        Ok(stored.saturating_sub(released.map_err(|error| store_error(&error))?))
     }
 
     fn begin(&mut self) -> Result<OpenSet, StoreError> {

@@ -2,7 +2,8 @@
 
 use super::recording::{assert_documents, await_output, run, run_json};
 use super::views::{TRIP, await_attachments, written_files};
-use crate::support::{Node, World, add_peer, agree, link, skip};
+use crate::folders::harness::{Device, FOLDER};
+use crate::support::{Node, World, add_peer, agree, folder, link, skip};
 use rhizome_api::DeviceKind;
 use serde_json::json;
 use std::fs;
@@ -31,6 +32,55 @@ async fn the_release_syncs_an_identity_and_a_space_with_this_build() {
         println!("on the release: {old:?}");
         sync_and_upgrade(&release, old).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_release_syncs_a_folder_whose_versions_expire_only_after_its_update() {
+    let Some(release) = std::env::var_os(VARIABLE).map(PathBuf::from) else {
+        return skip("run by `cargo verify mixed`");
+    };
+    let world = World::new();
+    let mut cloud = world.host("cloud").await;
+    let mut laptop = Device::new(&world, world.node("laptop").await);
+    let mut desk = Device::new(&world, world.node("desk").await);
+    (cloud.program, desk.program) = (Some(release.clone()), Some(release));
+    tokio::join!(cloud.start(), laptop.start(), desk.start());
+    laptop.create("Ana", DeviceKind::Laptop).await;
+    add_peer(&laptop, &cloud).await;
+    link(&laptop, &desk, DeviceKind::Desktop).await;
+    laptop.files.write("kept", "unchanged");
+    laptop.files.write("large", attachment(&"large".repeat(30)));
+    laptop.files.write("plan", "first");
+    laptop.add(&[]);
+    laptop.upload().await;
+    laptop.files.write("plan", "second");
+    laptop.upload().await;
+
+    let has_file_release = |pod: &Node| {
+        let files = folder::files(&folder::store(&pod.dir).join("segments"));
+        files.values().any(|bytes| folder::contains(bytes, b"survivors"))
+    };
+    for (n, old) in [&mut cloud, &mut desk.node].into_iter().enumerate() {
+        let refused = laptop.attempt(&["folder", "expire", FOLDER]).unwrap_err();
+        assert!(refused["data"]["refused"].to_string().contains(&old.name), "{refused}");
+        laptop.commit("notes/synced", json!({ "n": n })).await;
+        laptop.is_copied_to(&old.name).await;
+        assert!(laptop.count_versions("plan").await == 2 && !has_file_release(&laptop));
+        old.stop().await;
+        old.program = None;
+        old.start().await;
+    }
+    laptop.eventually(&["expire", FOLDER], |_| true).await;
+    assert!(laptop.count_versions("plan").await == 1 && has_file_release(&laptop));
+    agree(&[&laptop, &desk]).await;
+    desk.eventually(&["expire", FOLDER], |_| true).await;
+
+    // The desk has the files from the time when it ran the release.
+    laptop.stop().await;
+    cloud.stop().await;
+    desk.add(&[]);
+    desk.files.until("the files arrive", |tree| *tree == laptop.files.tree()).await;
+    assert_eq!(run_json(&desk, &["alarm", "list"])["alarms"], json!([]));
 }
 
 async fn sync_and_upgrade(release: &Path, old: &[&str]) {

@@ -1,0 +1,114 @@
+//! Deletes the documents of ended versions. Garbage collection then frees their contents.
+
+use super::{Versions, Writer, notes};
+use crate::Rows;
+use crate::write::Wait;
+use rhizome_api::ApiError;
+use rhizome_doc::Record;
+use rhizome_files::{APP, Version, VersionId};
+use rhizome_log::Position;
+use rhizome_request::walk::Walk;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Selects ended versions. The default selects all of them.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Expiry {
+    /// Only those whose last change was confirmed at or before this position.
+    pub confirmed_by: Option<Position>,
+    /// Only those that ended before this time, by their writer's clock.
+    pub ended_before_ms: Option<u64>,
+    /// Only those of deleted files.
+    pub only_trash: bool,
+}
+
+/// The versions that an [`Expiry`] has selected.
+#[derive(Debug, Default)]
+pub struct Expired {
+    /// Also the documents that a concurrent write left behind after an earlier expiry.
+    documents: Vec<VersionId>,
+    versions: u64,
+    bytes: u64,
+}
+
+impl Expiry {
+    /// Selects among a folder's versions. It never selects a current or an invalid one.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index is unreadable.
+    pub fn select(self, versions: Versions<'_>) -> Result<Expired, ApiError> {
+        let (mut expired, mut selected) = (Expired::default(), Vec::new());
+        let (mut existing, mut retained) = (BTreeSet::new(), BTreeSet::new());
+        if self.only_trash {
+            notes::each(versions, &mut |note| existing.extend([note.file]))?;
+        }
+        versions.replica().blocking(|| {
+            let index = versions.replica().snapshot(Rows::Documents);
+            let walk = Walk::new(&*index, APP, Some(&versions.folder().versions()), None);
+            walk.each_record(|path, record| {
+                let fields = record.value.as_deref().filter(|it| !Versions::is_remnant(it));
+                match fields.map(|fields| Versions::decode(&path, fields)) {
+                    Some(Ok(it)) if self.selects(&it, &record) => {
+                        selected.push((it.id, it.file, it.sha256.0, it.size));
+                    }
+                    Some(Ok(version)) => {
+                        existing.extend(version.is_current().then_some(version.file));
+                        retained.insert(version.sha256.0);
+                    }
+                    None if record.value.is_some() || !record.conflicts.is_empty() => {
+                        expired.documents.extend(path.id().parse::<VersionId>().ok());
+                    }
+                    Some(Err(_)) | None => {}
+                }
+                true
+            })
+        })?;
+        let mut sizes = BTreeMap::new();
+        for (id, file, hash, size) in selected {
+            if self.only_trash && existing.contains(&file) {
+                retained.insert(hash);
+            } else {
+                expired.documents.push(id);
+                expired.versions += 1;
+                sizes.insert(hash, size);
+            }
+        }
+        sizes.retain(|hash, _| !retained.contains(hash));
+        expired.bytes = sizes.into_values().fold(0, u64::saturating_add);
+        Ok(expired)
+    }
+
+    fn selects(self, version: &Version, record: &Record) -> bool {
+        let is_confirmed = |by| record.pending == 0 && record.at.is_some_and(|at| at <= by);
+        !version.is_current()
+            && self.confirmed_by.is_none_or(is_confirmed)
+            && self.ended_before_ms.is_none_or(|ms| version.until_ms < ms)
+    }
+}
+
+impl Expired {
+    /// The number of versions.
+    #[must_use]
+    pub const fn versions(&self) -> u64 {
+        self.versions
+    }
+
+    /// The size of the contents that no other version of the folder has.
+    #[must_use]
+    pub const fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Deletes the documents, and returns whether there were any.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the replica refuses a write. Earlier batches stay deleted.
+    pub async fn delete(&self, versions: Versions<'_>) -> Result<bool, ApiError> {
+        let mut writer = Writer::new(versions, 0);
+        for id in &self.documents {
+            writer.delete(*id).await?;
+        }
+        writer.finish(Wait::of(None, None)).await.map(|()| !self.documents.is_empty())
+    }
+}
