@@ -59,6 +59,7 @@ async fn refetch(identity: &Identity) -> Result<(), ApiError> {
     })?;
     let files = files.into_iter().map(|blob| (blob, true));
     for (blob, is_file) in attachments.into_iter().map(|blob| (blob, false)).chain(files) {
+        let _lease = identity.file_cache().lease_file(blob.link);
         let new_set = if is_file { PinSet::files } else { PinSet::attachment };
         if let Some(cids) = download(identity, &blob).await {
             identity.handle.pin(new_set(Vec::from_iter(cids), Vec::new())).await?;

@@ -1,12 +1,15 @@
 //! Old versions expire and their space returns, while current files and other history stay.
 
-use super::harness::{Device, FOLDER, converge, pair, unsynced_pair};
+use super::cache::{evicts_all, hosted};
+use super::harness::{Device, Dir, FOLDER, converge, pair, unsynced_pair};
 use crate::quota::limit;
 use crate::spaces::{admit, eventually, person, reads, run, trip, write};
-use crate::support::{Node, PATIENCE, World, folder, is_long, random, until};
+use crate::support::{Node, PATIENCE, SmallDisk, World, folder, is_long, random, skip, until};
+use rhizome_api::DeviceKind;
 use rhizome_cluster::HistoryPolicy;
 use rhizome_pod::{Pod, PodServer, now_ms};
 use std::cell::Cell;
+use std::sync::Arc;
 use std::time::Duration;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
@@ -34,6 +37,15 @@ fn store_less_than(nodes: &[&Node], limit: u64) -> Result<(), String> {
 
 async fn shrink_below(nodes: &[&Node], limit: u64) {
     until("the space returns", PATIENCE, async || store_less_than(nodes, limit)).await;
+}
+
+/// Joins the folder again with an empty directory, which must receive every current file.
+async fn assert_files_return(device: &Device, flags: &[&str]) {
+    let tree = device.files.tree();
+    device.folder(&["remove", FOLDER]);
+    std::fs::remove_dir_all(&device.files.root).unwrap();
+    device.add(flags);
+    device.files.until("the files return", |it| *it == tree).await;
 }
 
 /// Pods in this process, whose periodic tasks the test runs at times of its choice.
@@ -106,12 +118,7 @@ async fn rewrite_in_rounds(mut admin: Device, mut other: Device, mut cloud: Node
     assert_eq!(by_other.is_err(), flags == TRIP, "only owners expire versions: {by_other:?}");
     assert!(data(&["history", "notes/diary"]).to_string().contains("draft"));
 
-    // An empty directory receives every current file from the store.
-    let tree = admin.files.tree();
-    other.folder(&["remove", FOLDER]);
-    std::fs::remove_dir_all(&other.files.root).unwrap();
-    other.add(flags);
-    other.files.until("the files return", |it| *it == tree).await;
+    assert_files_return(&other, flags).await;
     for pod in &calendar.pods {
         pod.stop().await;
     }
@@ -203,4 +210,51 @@ async fn an_owner_forgets_the_history_of_a_space_and_absent_and_new_members_catc
     write(&ben, "packing", "boots");
     reads(&cleo, "packing", "boots").await;
     reads(&cleo, "plan", "Pisa").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_pod_without_the_contents_frees_a_full_host_which_keeps_the_survivors() {
+    let world = World::new();
+    let (laptop, cloud) = hosted(&world).await;
+    limit(&cloud, QUOTA).await;
+    for n in 0..5 {
+        laptop.files.write(&format!("photo-{n}"), noise(800));
+    }
+    laptop.add(&[]);
+    evicts_all(&laptop).await;
+    shrink_below(&[&laptop], 2 << 20).await;
+    (1..5).for_each(|n| laptop.files.remove(&format!("photo-{n}")));
+    laptop.upload().await;
+    laptop.files.write("video", noise(3000));
+    laptop.ordered_by(&["laptop"]).await;
+
+    laptop.eventually(&["expire", FOLDER], |_| true).await;
+    laptop.eventually(&["wait"], |_| true).await;
+    evicts_all(&laptop).await;
+    shrink_below(&[&laptop], 2 << 20).await;
+    assert_files_return(&laptop, &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn emptying_the_trash_frees_a_full_disk() {
+    let world = World::new();
+    let disk = match SmallDisk::new(&Dir::create(world.dir().join("disk")).root, 200) {
+        Ok(disk) => Arc::new(disk),
+        Err(why) => return skip(&why),
+    };
+    let mut laptop = Device::new(&world, world.node("laptop").await);
+    laptop.inhabit(&disk);
+    laptop.start().await;
+    laptop.create("Ana", DeviceKind::Laptop).await;
+    laptop.files.write("video", noise(8000));
+    laptop.files.write("plan", "kept");
+    laptop.add(&[]);
+    laptop.folder(&["wait"]);
+    laptop.files.remove("video");
+    laptop.folder(&["wait"]);
+    disk.fill(0);
+    assert_eq!(laptop.folder(&["expire", FOLDER, "--trash"])["versions"], 1);
+    assert!(laptop.status().await.storage.segment_bytes < 2 << 20);
+    disk.free();
+    assert_files_return(&laptop, &[]).await;
 }
