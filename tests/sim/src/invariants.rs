@@ -13,6 +13,7 @@ mod decided;
 mod edits;
 mod effect;
 mod events;
+pub(crate) mod files;
 mod generation;
 mod links;
 mod nonces;

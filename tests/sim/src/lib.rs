@@ -11,6 +11,7 @@ pub mod busy;
 pub mod collect;
 pub mod device;
 pub mod dice;
+mod files;
 pub mod group;
 pub mod hostile;
 pub mod invariants;
@@ -53,6 +54,9 @@ const REGISTER_ACTS: u64 = 1_000;
 /// The same for spaces, whose runs also contain scripted membership changes.
 const SPACE_ACTS: u64 = 100;
 
+/// The same for files, where each action on files is followed by a fault or a recovery.
+const FILE_ACTS: u64 = 64;
+
 /// Runs the world of one seed to its end and returns what was done, and a hash over it.
 ///
 /// # Panics
@@ -69,6 +73,7 @@ pub const fn acts(kind: Kind) -> u64 {
     match kind {
         Kind::Registers => REGISTER_ACTS,
         Kind::Spaces => SPACE_ACTS,
+        Kind::Files => FILE_ACTS,
         Kind::Collected => ACTS / 2,
         _ => ACTS,
     }
@@ -87,6 +92,8 @@ pub fn run_acts(seed: u64, kind: Kind, acts: u64) -> (Counts, blake3::Hash) {
     world.kind = kind;
     if kind == Kind::Spaces {
         spaces::run(&mut world, acts);
+    } else if kind == Kind::Files {
+        files::run(&mut world, acts);
     } else {
         story::suffer(&mut world, acts);
         story::heal(&mut world);

@@ -70,6 +70,9 @@ struct Worlds {
     /// Like --pruned, with attachments and garbage collection.
     #[arg(long)]
     collected: bool,
+    /// Files expire and are evicted, while the host is rolled back and then lost.
+    #[arg(long)]
+    files: bool,
     /// Disks corrupt data, and devices repair it.
     #[arg(long)]
     damaged: bool,
@@ -104,6 +107,7 @@ impl Worlds {
             (self.joined, Kind::Joined),
             (self.pruned, Kind::Pruned),
             (self.collected, Kind::Collected),
+            (self.files, Kind::Files),
             (self.damaged, Kind::Damaged),
             (self.worn, Kind::Worn),
             (self.restored, Kind::Restored),

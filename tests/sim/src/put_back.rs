@@ -61,6 +61,11 @@ pub fn copy(world: &mut World) {
     }
     let live = world.live();
     let Some(at) = world.dice.pick(&live) else { return };
+    copy_of(world, at);
+}
+
+/// Takes a disk image of one device.
+pub(crate) fn copy_of(world: &mut World, at: usize) {
     world.note("copy", format!("{at}").as_bytes());
     world.backup.copy = Some((at, world.devices[at].twin()));
 }

@@ -52,10 +52,18 @@ pub struct Counts {
     pub returns: u64,
     /// Releases signed.
     pub releases: u64,
-    /// Copies of attachments deleted.
+    /// Copies of attachments, or of file blocks, deleted.
     pub collected: u64,
     /// Released attachments that were pinned again.
     pub rescues: u64,
+    /// Files saved.
+    pub files: u64,
+    /// Referenced files whose only copy was on a host when it was rolled back or lost.
+    pub lost_with_host: u64,
+    /// Blocks evicted from file caches.
+    pub evicted: u64,
+    /// Blocks requested on demand.
+    pub requested: u64,
     /// Entries in the order.
     pub entries: u64,
     /// Operations on registers that came to an end.
@@ -101,6 +109,10 @@ impl AddAssign for Counts {
         self.releases += other.releases;
         self.collected += other.collected;
         self.rescues += other.rescues;
+        self.files += other.files;
+        self.lost_with_host += other.lost_with_host;
+        self.evicted += other.evicted;
+        self.requested += other.requested;
         self.entries += other.entries;
         self.operations += other.operations;
         self.refused_operations += other.refused_operations;
@@ -136,6 +148,10 @@ impl fmt::Display for Counts {
         )?;
         if let Self { releases: releases @ 1.., collected, rescues, .. } = self {
             writeln!(f, "releases        {releases:>10}  {collected} deleted, {rescues} rescued")?;
+        }
+        if let Self { files: files @ 1.., lost_with_host, evicted, requested, .. } = self {
+            writeln!(f, "files saved     {files:>10}  {lost_with_host} lost with a host")?;
+            writeln!(f, "blocks evicted  {evicted:>10}  {requested} requested on demand")?;
         }
         writeln!(f, "network faults  {:>10}", self.cuts)?;
         writeln!(f, "crashes         {:>10}  {} with index loss", self.crashes, self.index_losses)?;

@@ -59,11 +59,13 @@ pub enum Kind {
     Registers,
     /// Several people share a space.
     Spaces,
+    /// Files expire and are evicted, while the host is rolled back and then lost.
+    Files,
 }
 
 impl Kind {
     /// All of them.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Plain,
         Self::Contested,
         Self::Lost,
@@ -77,6 +79,7 @@ impl Kind {
         Self::Collected,
         Self::Registers,
         Self::Spaces,
+        Self::Files,
     ];
 
     /// What it is called on the command line and in `seeds.txt`.
@@ -96,6 +99,7 @@ impl Kind {
             Self::Copied => "copied",
             Self::Registers => "registers",
             Self::Spaces => "spaces",
+            Self::Files => "files",
         }
     }
 
@@ -188,6 +192,7 @@ const ACTS: &[(u64, Act)] = &[
 fn draw(world: &mut World) -> Act {
     let kind = world.kind;
     let possible = |act: &Act| match act {
+        Act::Write | Act::Link | Act::PlanVoters if kind == Kind::Files => false,
         Act::Remove => kind == Kind::Contested,
         Act::Lose | Act::Find | Act::Reform => kind == Kind::Lost,
         Act::Link | Act::PlanVoters => kind != Kind::Spaces,
@@ -513,7 +518,7 @@ fn remove(world: &mut World) {
     }
 }
 
-fn plan_voters(world: &mut World) {
+pub(crate) fn plan_voters(world: &mut World) {
     let Some(at) = admin(world, is_shared(world)) else { return };
     let me = world.devices[at].id();
     let present: BTreeSet<DeviceId> = world
@@ -530,7 +535,9 @@ fn plan_voters(world: &mut World) {
 /// Everything is repaired and everybody is connected, until nothing happens any more.
 pub fn heal(world: &mut World) {
     world.load.rest(true);
-    lost::settle_fates(world);
+    if world.kind != Kind::Files {
+        lost::settle_fates(world);
+    }
     world.registers.closed = true;
     world.steps_before = world.counts.steps;
     for at in 0..world.devices.len() {
@@ -552,7 +559,7 @@ pub fn heal(world: &mut World) {
         dismiss(world);
         prune::welcome(world);
         // As pods do when a device connects; elsewhere nothing depends on it.
-        if world.kind.rots() || world.kind.prunes() {
+        if world.kind.rots() || world.kind.prunes() || world.kind == Kind::Files && round % 8 == 1 {
             rot::mend(world);
         }
         mend(world);

@@ -354,6 +354,8 @@ impl World {
                 Effect::Written { ticket, log, seq, .. } if ticket.0 > registers::TICKETS => {
                     self.registers.written(ticket, log, seq);
                 }
+                // File versions have their own ledger.
+                Effect::Written { ticket, .. } if ticket.0 > COMMANDS => {}
                 Effect::Written { ticket, log, seq, .. } => {
                     self.note("written", format!("{} as {log:?} {seq}", ticket.0).as_bytes());
                     self.book.acknowledge(ticket, log, seq);

@@ -31,6 +31,7 @@ const WORLDS: &[Worlds] = &[
     Worlds { flag: Some("--joined"), daily: 1, long: 1_000, harder: 1 },
     Worlds { flag: Some("--pruned"), daily: 1, long: 1_000, harder: 1 },
     Worlds { flag: Some("--collected"), daily: 2, long: 1_000, harder: 1 },
+    Worlds { flag: Some("--files"), daily: 4, long: 500, harder: 0 },
     Worlds { flag: Some("--damaged"), daily: 1, long: 1_000, harder: 1 },
     Worlds { flag: Some("--worn"), daily: 1, long: 1_000, harder: 1 },
     Worlds { flag: Some("--restored"), daily: 1, long: 1_000, harder: 1 },
