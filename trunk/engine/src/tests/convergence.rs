@@ -63,7 +63,9 @@ impl Device {
         let Some(Effect::Written { log, seq, .. }) = written else { panic!("{effects:?}") };
         let access = Access { index: &mut Overlay::new(&self.index), blocks: &self.shelf };
         let after = seq.saturating_sub([1, 1, 1, 3][dice.below(4)]);
-        let run = self.engine.replica().pack_run(&access, log, after).unwrap().unwrap();
+        let pack = |after| self.engine.replica().pack_run(&access, log, after).unwrap();
+        // The earlier events may be pruned.
+        let run = pack(after).or_else(|| pack(seq - 1)).unwrap();
         (log.author, Message::Run { run })
     }
 
