@@ -95,7 +95,8 @@ impl Audit {
         unread.take(AUDIT_BLOCKS).copied().collect()
     }
 
-    async fn read(
+    /// Reads those of `cids` that are not known to be intact.
+    pub async fn read(
         &mut self,
         target: &dyn Target,
         mut cids: Vec<Cid>,

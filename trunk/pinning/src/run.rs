@@ -118,6 +118,8 @@ async fn release_others(
     roots.sort_unstable();
     roots.dedup();
     let live = audit.reachable(target, &roots, events).await?;
+    let repaired = audit.findings.unrepaired().filter(|cid| live.contains(cid)).copied().collect();
+    audit.read(target, repaired, events).await?;
     let mut lost: Vec<Cid> = audit.lost().copied().collect();
     // An unreadable node of an earlier backup may lead to the only copy of an omitted file.
     if run.left_out == 0 || lost.is_empty() {

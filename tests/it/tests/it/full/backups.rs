@@ -1,39 +1,47 @@
 //! A pod without any free space is backed up to another disk.
 
 use super::{DISK_MIB, all_there, on_small_disk, write};
-use crate::spaces::backups::{path, says, words};
-use crate::spaces::{self, empty, reads, run};
-use crate::support::World;
+use crate::spaces::backups::{path, words};
+use crate::spaces::{empty, reads, run};
+use crate::support::{World, binary};
+use tokio::task::block_in_place;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn files_schedules_and_pins_need_no_space_on_the_pods_disk() {
     let world = World::new();
-    let Some((disk, mut laptop)) = on_small_disk(&world, DISK_MIB).await else { return };
-    laptop.place(&disk.outside().join("laptop"));
+    let Some((disk, laptop)) = on_small_disk(&world, DISK_MIB).await else { return };
+    let says = |line: &str, expected: &str| {
+        let mut command = disk.command(&binary());
+        command.args(["--no-start", "--dir"]).arg(&laptop.dir).args(line.split(' '));
+        let output = block_in_place(|| command.output().unwrap());
+        let text = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
+        assert!(output.status.success() && text.contains(expected), "{line}: {text}");
+    };
     let [file, pins, files] = ["backup.car", "pins", "files"].map(|name| path(&world, name));
     let kit = words(&world, &laptop).await;
-    run(&laptop, "space create Trip");
-    run(&laptop, &format!("backup schedule {files}"));
-    spaces::write(&laptop, "plan", "Rome");
+    says("space create Trip", "Trip");
+    says(&format!("backup schedule {files}"), "");
+    says("data set notes/plan text=Rome --space Trip", "");
     for n in 0..3 {
         write(&laptop, n, 20_000).await.unwrap();
     }
     for command in [format!("backup create {file}"), "backup create".to_owned()] {
         disk.fill(0);
-        says(&laptop, &command, 0, "Trip is in the backup");
+        says(&command, "Trip is in the backup");
     }
     disk.fill(0);
-    says(&laptop, &format!("pin add disk {pins} --keep 2"), 0, "the pod's disk is full");
+    says(&format!("pin add disk {pins} --keep 2"), "the pod's disk is full");
 
     for (kind, source) in [("backup", file), ("pin", pins)] {
         let new = empty(&world, kind).await;
-        let restored = run(&new, &format!("{kind} restore {source} {kit} --offline"));
+        let restored =
+            run(&new, &format!("{kind} restore {source} {kit} --offline --retire laptop"));
         assert_eq!(restored["identity"]["name"], "Ana");
         run(&new, "doctor --rebuild");
         all_there(&new, &[0, 1, 2]).await;
         reads(&new, "plan", "Rome").await;
     }
     disk.free();
-    run(&laptop, "pin sync");
-    assert!(run(&laptop, "pin list")["pins"][0]["unsaved"].is_null());
+    says("pin sync", "up to date");
+    assert!(disk.outside().join("laptop/pins.json").exists());
 }
