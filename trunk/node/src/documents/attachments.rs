@@ -4,6 +4,7 @@
 //! its name, which came from wherever it was imported, leads nowhere else. One that is in the
 //! folder already is not there twice, so whoever was interrupted says the same again.
 
+mod leftovers;
 mod mend;
 mod patience;
 mod references;
@@ -11,6 +12,7 @@ mod sealing;
 mod store;
 
 pub use crate::file_cache::fetch_blocks;
+pub use leftovers::Leftovers;
 pub use mend::{Mending, mend};
 pub use patience::Patience;
 pub use sealing::{Sealer, Sealing};

@@ -1,9 +1,10 @@
 //! Bytes as a sealed tree of blocks that every device wants. All of this blocks its thread.
 
+use super::Leftovers;
 use crate::identity::Identity;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid, Link, tree};
-use rhizome_replica::PinSet;
+use rhizome_replica::{Outcome, PinSet};
 use rhizome_schema::BlobRef;
 use rhizome_seal::{EpochSecret, seal_block};
 use std::sync::Arc;
@@ -24,6 +25,7 @@ pub struct Sealer {
     identity: Arc<Identity>,
     runtime: runtime::Handle,
     secret: EpochSecret,
+    leftovers: Option<Leftovers>,
     _import: Arc<()>,
 }
 
@@ -42,7 +44,19 @@ impl Sealer {
         runtime: runtime::Handle,
         secret: EpochSecret,
     ) -> Self {
-        Self { _import: identity.collector.import_guard(), identity, runtime, secret }
+        Self {
+            _import: identity.collector.import_guard(),
+            identity,
+            runtime,
+            secret,
+            leftovers: None,
+        }
+    }
+
+    /// Records everything that it stores in `leftovers`.
+    #[must_use]
+    pub fn tracked_by(self, leftovers: Leftovers) -> Self {
+        Self { leftovers: Some(leftovers), ..self }
     }
 
     /// Begins the pin set of an ordinary attachment.
@@ -106,6 +120,9 @@ impl Sealing {
         let blocks = std::mem::take(&mut self.shelf.blocks);
         let cids = Vec::from_iter(blocks.iter().map(|block| block.cid));
         self.shelf.leases.push(self.sealer.identity.file_cache.lease(&cids));
+        if let Some(leftovers) = &self.sealer.leftovers {
+            leftovers.add_blocks(cids.into_iter());
+        }
         if self.shelf.failed.is_none()
             && let Err(error) =
                 self.sealer.runtime.block_on(self.sealer.identity.handle.keep(blocks))
@@ -166,8 +183,13 @@ impl Sealing {
         if !cids.is_empty() {
             cids.sort_unstable();
             cids.dedup();
-            let set = (self.new_set)(cids, blocks);
-            self.sealer.runtime.block_on(self.sealer.identity.handle.pin(set))?;
+            let set = (self.new_set)(cids.clone(), blocks);
+            let outcome = self.sealer.runtime.block_on(self.sealer.identity.handle.pin(set))?;
+            if let (Some(leftovers), Outcome::Pinned { manifest }) =
+                (&self.sealer.leftovers, outcome)
+            {
+                leftovers.add_set(manifest, cids);
+            }
         }
         Ok(())
     }

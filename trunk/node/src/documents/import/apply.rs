@@ -6,6 +6,7 @@ use super::{
     Job, LISTED_MAX, fields_of, fingerprint, importer, is_contested, losses, mend, other_kind,
     scope, unlisted, value,
 };
+use crate::documents::attachments::Leftovers;
 use data_encoding::HEXLOWER;
 use rhizome_api::import::{ApplyAnswer, ApplyEvent, ImportKind, Item};
 use rhizome_api::{ApiError, Problem, word};
@@ -33,10 +34,26 @@ const TEXT_BYTES_MAX: usize = 96 << 10;
 /// How often people hear how far the look at the source is.
 const TELLING_PAUSE: Duration = Duration::from_millis(200);
 
-/// Imports everything that is new or differs.
+/// Imports everything that is new or differs. Items that fail leave no attachments behind.
 pub fn apply(
     job: &mut Job,
     batch: Option<String>,
+    events: &mpsc::Sender<ApplyEvent>,
+) -> Result<ApplyAnswer, ApiError> {
+    let leftovers = job.runtime.block_on(Leftovers::track(&job.identity))?;
+    let result = write_items(job, batch, leftovers.clone(), events);
+    if !result.as_ref().is_ok_and(|answer| answer.failed.is_empty())
+        && let Err(error) = job.runtime.block_on(leftovers.delete(&job.identity))
+    {
+        tracing::warn!(%error, "cannot delete the attachments of failed items");
+    }
+    result
+}
+
+fn write_items(
+    job: &mut Job,
+    batch: Option<String>,
+    leftovers: Leftovers,
     events: &mpsc::Sender<ApplyEvent>,
 ) -> Result<ApplyAnswer, ApiError> {
     let since = Instant::now();
@@ -49,7 +66,7 @@ pub fn apply(
     let plan = job.decide(survey, &scope, &ledger)?;
     let mut writing = Writing {
         job,
-        attachments: Attachments::new(job, &*source)?,
+        attachments: Attachments::new(job, &*source, leftovers)?,
         ledger: &ledger,
         report: Report::begin(row.id.clone(), &plan),
         items: ledger::items(&row.document()?),

@@ -1,7 +1,7 @@
 //! Attachments: files of a source, as sealed trees of blocks that every device wants.
 
 use super::Job;
-use crate::documents::attachments::Sealer;
+use crate::documents::attachments::{Leftovers, Sealer};
 use rhizome_api::ApiError;
 use rhizome_import::{Attachment, AttachmentId, Source, SourceError};
 use rhizome_schema::BlobRef;
@@ -40,8 +40,9 @@ pub struct Attachments<'a> {
 
 impl<'a> Attachments<'a> {
     /// Seals under the newest keys.
-    pub fn new(job: &Job, source: &'a dyn Source) -> Result<Self, ApiError> {
-        let sealer = Sealer::new(Arc::clone(&job.identity), job.runtime.clone())?;
+    pub fn new(job: &Job, source: &'a dyn Source, leftovers: Leftovers) -> Result<Self, ApiError> {
+        let sealer =
+            Sealer::new(Arc::clone(&job.identity), job.runtime.clone())?.tracked_by(leftovers);
         Ok(Self { sealer, source, stored: BTreeMap::new() })
     }
 
