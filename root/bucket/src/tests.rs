@@ -112,6 +112,33 @@ fn a_previous_owner_can_neither_write_nor_pack_after_its_successor_packed() {
 }
 
 #[test]
+fn rewriting_a_pack_frees_its_objects_and_survives_a_takeover() {
+    use rhizome_store::{PackUsage, PackWriter, Reclaim};
+    let open = |disk| Store::open(disk, SegmentsConfig::default(), None, &mut |_, _, _| {});
+    let blocks = [1, 2, 3].map(|byte| rhizome_block::Block::raw(vec![byte; 300_000]));
+    for is_interrupted in [false, true] {
+        let (bucket, mut usage) = (bucket(), PackUsage::default());
+        let disk = take_over(&bucket);
+        let (store, _) = open(Arc::clone(&disk) as Arc<dyn Disk>).unwrap();
+        let [.., live] = blocks.each_ref().map(|block| store.packs().append(&[block]).unwrap()[0]);
+        usage.add(live);
+        let freed = store.packs().reclaim(&usage, Reclaim::Sparse, &mut |_, _| {
+            if is_interrupted {
+                claim(&bucket);
+            }
+            Ok(vec![blocks[2].cid])
+        });
+        assert_eq!(freed.is_err(), is_interrupted);
+        if !is_interrupted {
+            disk.volume().pack().unwrap();
+            assert_eq!(bucket.list("v/packs").unwrap().len(), 1);
+        }
+        let (successor, _) = open(take_over(&bucket)).unwrap();
+        assert!(successor.read(live, Some(&blocks[2].cid)).unwrap() == blocks[2].bytes);
+    }
+}
+
+#[test]
 fn a_store_keeps_its_blocks_wherever_a_takeover_interrupts_compaction() {
     let blocks: Vec<Vec<u8>> = (0..12).map(|number| vec![number; 100]).collect();
     let open = |bucket: &Bucket| {

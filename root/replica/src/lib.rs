@@ -88,7 +88,9 @@ pub use logs::knowledge::Known;
 pub use order::past_control;
 pub use order::reform::{ReformPlan, outlasts_rewind};
 pub use order::slices::{SLICE_BYTES, slice_bytes};
-pub use packed::{PackedRef, Placement, block_location, live_in_pack, lost_in_packs, visit_blocks};
+pub use packed::{
+    PackedRef, Placement, base_blocks, block_location, live_in_pack, lost_in_packs, visit_blocks,
+};
 pub use peers::message::{
     ControlHead, Hello, MESSAGE_BYTES_MAX, Message, MessageError, MessageKind, Part,
 };

@@ -136,7 +136,11 @@ pub fn lost_in_packs<E>(
 }
 
 /// The blocks of the checkpoint at which the journal starts.
-pub(crate) fn base_blocks(index: &dyn Index) -> Result<BTreeSet<Cid>> {
+///
+/// # Errors
+///
+/// Fails if the index is unreadable.
+pub fn base_blocks(index: &dyn Index) -> Result<BTreeSet<Cid>> {
     let base = index.get(&rows::base_key())?.and_then(|row| crate::Base::read(&row).ok());
     let mut blocks = BTreeSet::new();
     if let Some(cid) = base.and_then(|base| base.manifest)

@@ -35,6 +35,9 @@ pub use store::{PreparedCompaction, QUEUE_BYTES_MAX, Store};
 /// Where a block lies in the segments.
 pub use rhizome_log::BlockLocation;
 
+/// The write operations of packs.
+pub use rhizome_log::PackWriter;
+
 #[cfg(not(target_family = "wasm"))]
 pub use disk::{FileDisk, has_room_for, has_space_for, is_short_of_room};
 #[cfg(not(target_family = "wasm"))]

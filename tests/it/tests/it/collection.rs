@@ -46,7 +46,7 @@ pub async fn assert_attachment(node: &Node, path: &str, expected: &[u8]) {
     assert!(saved == expected, "{answer:?}");
 }
 
-async fn delete_and_forget(node: &Node, path: &str) {
+pub async fn delete_and_forget(node: &Node, path: &str) {
     node.ask::<DataDelete>(&DeleteRequest { path: path.into(), ..Default::default() }).await;
     forget(node).await;
 }
@@ -61,7 +61,7 @@ pub async fn forget(node: &Node) {
     until("the history is released", PATIENCE, release).await;
 }
 
-async fn stored(node: &Node) -> u64 {
+pub async fn stored(node: &Node) -> u64 {
     node.status().await.storage.segment_bytes
 }
 
@@ -113,7 +113,8 @@ async fn end_grace_periods(node: &mut Node) {
     let read = async || std::fs::read(&path).map_err(|error| error.to_string());
     let bytes = until("the release has arrived", PATIENCE, read).await;
     node.stop().await;
-    let size = std::fs::metadata(crate::support::folder::segment(node)).unwrap().len();
+    let packs = crate::support::folder::store_files(node, "pack");
+    let size: u64 = packs.iter().map(|pack| pack.metadata().unwrap().len()).sum();
     assert!(size > MIB, "nothing is deleted during the grace period");
     let mut timers: serde_json::Value = serde_json::from_slice(&bytes).unwrap();
     for grace in timers["releases"].as_object_mut().unwrap().values_mut() {

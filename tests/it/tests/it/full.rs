@@ -35,7 +35,7 @@ const REFUSED_WITHIN: Duration = Duration::from_secs(30);
 const INDEX_WRITTEN_WITHIN: Duration = Duration::from_secs(3);
 
 /// A pod on a disk of its own, or a word why there is none.
-async fn on_small_disk(world: &World, mebibytes: u32) -> Option<(Arc<SmallDisk>, Node)> {
+pub async fn on_small_disk(world: &World, mebibytes: u32) -> Option<(Arc<SmallDisk>, Node)> {
     let place = world.dir().join("small");
     std::fs::create_dir(&place).unwrap();
     let disk = match SmallDisk::new(&place, mebibytes) {

@@ -45,6 +45,7 @@ mod long_life;
 mod meanwhile;
 #[cfg(target_os = "linux")]
 mod mount;
+mod packs;
 mod peer_move;
 mod pinned;
 mod pruned;

@@ -1,6 +1,6 @@
 //! Every device is lost; the words and a host that never could read bring everything back.
 
-use crate::support::folder::{contains, ends_of_sections, files, segment, store};
+use crate::support::folder::corrupt_largest_block;
 use crate::support::{
     Dice, Node, PATIENCE, World, add_peer, agree, export, household, link, three_that_order,
     try_link, until,
@@ -24,9 +24,6 @@ use std::time::Duration;
 
 /// How many documents are as large as they may be: more than a message of the host takes.
 const LARGE: usize = 6;
-
-/// How the name of a raw block begins: version 1, codec `raw`.
-const RAW_CID: [u8; 2] = [0x01, 0x55];
 
 /// Writes texts that cannot be made much shorter.
 async fn fill(laptop: &Node) {
@@ -100,21 +97,10 @@ pub async fn has_heard(host: &Node, other: &Node, words: &Secret) {
     until("the host knows no device by its name", PATIENCE, look).await;
 }
 
-/// Flips a bit in the longest sealed block behind the first so many bytes of each segment of a
-/// host.
-async fn spoil_checkpoint(cloud: &mut Node, behind: usize) {
+/// Flips a bit in the largest block of a host's checkpoint.
+async fn spoil_checkpoint(cloud: &mut Node) {
     cloud.stop().await;
-    let folder = store(&cloud.dir).join("segments");
-    for (path, mut bytes) in files(&folder) {
-        let mut ends = ends_of_sections(&bytes);
-        ends.retain(|end| *end > behind);
-        let is_sealed = |ends: &&[usize]| contains(&bytes[ends[0]..ends[0] + 4], &RAW_CID);
-        let longest = ends.windows(2).filter(is_sealed).max_by_key(|ends| ends[1] - ends[0]);
-        if let Some(&[_, end]) = longest {
-            bytes[end - 1] ^= 1;
-            std::fs::write(folder.join(path), bytes).unwrap();
-        }
-    }
+    corrupt_largest_block(cloud);
     cloud.start().await;
 }
 
@@ -123,12 +109,11 @@ async fn a_checkpoint_that_went_bad_at_the_host_is_passed_over_for_the_history()
     let world = World::new();
     let (mut laptop, mut cloud) = (world.node("laptop").await, world.host("cloud").await);
     let kit = founded(&mut laptop, &mut cloud, false).await;
-    let before = std::fs::read(segment(&cloud)).unwrap().iter().rposition(|byte| *byte != 0);
     laptop.ask::<SnapshotCreate>(&Empty {}).await;
     laptop.settle(Durability::Pinned).await;
     let documents = export(&laptop).await.0;
     laptop.stop().await;
-    spoil_checkpoint(&mut cloud, before.unwrap()).await;
+    spoil_checkpoint(&mut cloud).await;
 
     let mut new = world.node("new").await;
     new.start().await;
@@ -169,7 +154,7 @@ async fn a_host_without_the_history_says_at_once_that_its_checkpoint_went_bad() 
     laptop.ordered_by(&["cloud"]).await;
     laptop.settle(Durability::Pinned).await;
     laptop.stop().await;
-    spoil_checkpoint(&mut cloud, 0).await;
+    spoil_checkpoint(&mut cloud).await;
     let refused = try_restore(&new, &cloud, &words, &[]).await.unwrap_err();
     assert_eq!(refused.id, Problem::DAMAGED.id, "{refused}");
 }

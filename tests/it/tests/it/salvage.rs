@@ -1,7 +1,9 @@
 //! Damage and a lost index together: what is missing by that is said, comes back from whoever has
 //! it, or is given up alone while all that came after it is salvaged.
 
-use crate::support::folder::{ends_of_sections, files, lay_out, store};
+use crate::support::folder::{
+    corrupt_largest_block, ends_of_sections, files, lay_out, store, store_files,
+};
 use crate::support::{
     Node, PATIENCE, World, add_peer, agree, binary, export, household, laptop_and_phone,
     lone_laptop, until,
@@ -43,8 +45,8 @@ async fn absent(node: &Node) -> Vec<usize> {
 
 /// The largest segment of a stopped pod.
 fn segment(node: &Node) -> PathBuf {
-    let all = std::fs::read_dir(store(&node.dir).join("segments")).unwrap().flatten();
-    all.max_by_key(|file| file.metadata().unwrap().len()).unwrap().path()
+    let all = store_files(node, "car").into_iter();
+    all.max_by_key(|file| file.metadata().unwrap().len()).unwrap()
 }
 
 /// The sections of the segment of a stopped pod.
@@ -99,13 +101,6 @@ fn run(node: &Node, words: &[&str]) -> std::process::Output {
 /// What a command says beside its answer.
 fn command(node: &Node, words: &[&str]) -> String {
     String::from_utf8_lossy(&run(node, words).stderr).into_owned()
-}
-
-fn damage_largest(node: &Node) {
-    let bytes = std::fs::read(segment(node)).unwrap();
-    // A manifest may be larger than all of its blocks, and is repaired from the index.
-    let is_data = |one: &Range<usize>| peek_kind(&bytes[one.start + 38..]) != Some("manifest");
-    damage(node, sections(node).into_iter().filter(is_data).max_by_key(Range::len).unwrap(), flip);
 }
 
 async fn is_told_damaged(node: &Node) -> bool {
@@ -274,7 +269,7 @@ async fn a_block_of_an_attachment_is_missed_and_comes_back() {
     laptop.is_copied_to("phone").await;
     laptop.stop().await;
     phone.stop().await;
-    damage_largest(&laptop);
+    corrupt_largest_block(&laptop);
     lose_index(&laptop);
     laptop.start().await;
     assert!(is_told_damaged(&laptop).await);
@@ -309,7 +304,7 @@ async fn a_rehearsal_finds_an_attachment_that_is_damaged_at_the_host() {
     // With a good copy on the laptop the host would repair its own, at times before it is read.
     for node in [&mut laptop, &mut cloud] {
         node.stop().await;
-        damage_largest(node);
+        corrupt_largest_block(node);
     }
     cloud.start().await;
     laptop.start().await;
@@ -322,10 +317,12 @@ async fn an_attachment_of_which_nobody_has_a_copy_can_be_given_up() {
     let (mut laptop, ..) = household(&world).await;
     import_picture(&world, &laptop).await;
     laptop.stop().await;
-    damage_largest(&laptop);
+    corrupt_largest_block(&laptop);
     laptop.start().await;
     assert!(is_told_damaged(&laptop).await);
     assert_eq!(laptop.ask::<LogSalvage>(&Empty {}).await.blocks, 1);
+    assert!(!is_told_damaged(&laptop).await);
+    assert!(laptop.ask::<Doctor>(&DoctorRequest { rebuild: true }).await.rebuilt);
     assert!(!is_told_damaged(&laptop).await);
     laptop.ask::<SnapshotCreate>(&Empty {}).await;
     assert!(laptop.ask::<SnapshotPrune>(&PruneRequest { forget: true }).await.needed.is_none());
@@ -338,7 +335,7 @@ async fn a_damaged_attachment_comes_back_from_its_file_also_after_it_was_given_u
         let mut laptop = lone_laptop(&world).await;
         import_picture(&world, &laptop).await;
         laptop.stop().await;
-        damage_largest(&laptop);
+        corrupt_largest_block(&laptop);
         laptop.start().await;
         assert!(is_told_damaged(&laptop).await);
         if gives_up {
@@ -362,7 +359,7 @@ async fn with_a_damaged_checkpoint(world: &World) -> Node {
     laptop.ask::<SnapshotCreate>(&Empty {}).await;
     laptop.ask::<SnapshotPrune>(&PruneRequest { forget: true }).await;
     laptop.stop().await;
-    damage_largest(&laptop);
+    corrupt_largest_block(&laptop);
     laptop
 }
 
@@ -372,6 +369,7 @@ async fn a_checkpoint_that_is_cut_again_repairs_its_damaged_block() {
     let mut laptop = with_a_damaged_checkpoint(&world).await;
     laptop.start().await;
     assert!(is_told_damaged(&laptop).await);
+    laptop.client.ask::<Doctor>(&DoctorRequest { rebuild: true }).await.unwrap_err();
     laptop.ask::<SnapshotCreate>(&Empty {}).await;
     assert!(!is_told_damaged(&laptop).await);
     assert!(laptop.ask::<Doctor>(&DoctorRequest { rebuild: true }).await.rebuilt);

@@ -72,6 +72,22 @@ fn a_compaction_during_the_copy_loses_nothing() {
 }
 
 #[test]
+fn a_pack_that_is_started_during_the_copy_is_included_with_its_references() {
+    use rhizome_store::PackWriter;
+    let (dir, to, files) = (host(), tempdir().unwrap(), Cell::new(0));
+    let (store, _) = open(&dir.path().join(JOURNAL));
+    (0..20).for_each(|number| append(&store, number));
+    let backup = create(dir.path(), to.path(), None, &|_, _, _| {
+        if let step @ 0..5 = files.replace(files.get() + 1) {
+            store.packs().append(&[&rhizome_block::Block::raw(block(step).repeat(5))]).unwrap();
+            append(&store, 20 + step);
+        }
+    });
+    let (copy, blocks) = open(&Path::new(&backup.unwrap().path).join(DATA).join(JOURNAL));
+    assert!(blocks > 21 && copy.packs().numbers().unwrap().len() >= blocks as usize - 20);
+}
+
+#[test]
 fn a_tenant_whose_removal_is_undone_during_the_copy_is_included() {
     with_change_after_each_file("removed/a-1/store/segments", JOURNAL, |dir, _| {
         fs::rename(dir.join("removed/a-1"), dir.join("identities/a")).unwrap();

@@ -60,7 +60,7 @@ fn check_readable(home: &IdentityHome) -> Result<(), ApiError> {
     let read = || {
         for file in std::fs::read_dir(home.store_dir().join("segments"))? {
             let path = file?.path();
-            if path.extension().is_some_and(|extension| extension == "car") {
+            if path.extension().is_none_or(|extension| extension != "pack") {
                 io::copy(&mut File::open(path)?, &mut io::sink())?;
             }
         }

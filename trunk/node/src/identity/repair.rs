@@ -15,7 +15,8 @@ use rhizome_home::disk_space::folder_bytes;
 use rhizome_identity::DeviceId;
 use rhizome_log::{BlockLocation, Gap, RunSignature, Spot, read_header};
 use rhizome_replica::{
-    Inventory, LOST_MAX, Lost, Mend, Missing, Outcome, Repair, Source, Traces, block_location,
+    Inventory, LOST_MAX, Lost, Mend, Missing, Outcome, Repair, Source, Traces, base_blocks,
+    block_location,
 };
 use rhizome_store::{DamageKind, Mark, pack_name};
 use std::collections::{BTreeMap, BTreeSet};
@@ -452,13 +453,19 @@ fn read_segments(identity: &Identity, events: Option<&Events>) -> Result<Reading
         let mut lost = inventory.lost(index).map_err(unread)?;
         (answer.blocks, answer.bytes) = (report.sections, report.bytes);
         answer.segments = segments.len() as u64;
-        let needs_index = !lost.iter().all(Lost::is_unread);
         lost.extend(packs::lost(identity, &mut |blocks, bytes| {
             (answer.blocks, answer.bytes) = (answer.blocks + blocks, answer.bytes + bytes);
             tell(events, RepairEvent::Reading { bytes: answer.bytes, total });
         })?);
         answer.mended = (report.damages.len() - gaps.len()) as u64;
         answer.took_ms = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
+        // Of the packs, a rebuild reads only the checkpoint at which the journal starts.
+        let base = base_blocks(index).map_err(unread)?;
+        let is_replayed = |one: &&Lost| {
+            one.spot().is_none_or(|spot| spot.pack().is_none())
+                || one.block().is_some_and(|cid| base.contains(&cid))
+        };
+        let needs_index = !lost.iter().filter(is_replayed).all(Lost::is_unread);
         let found: Vec<Gap> = gaps.iter().map(|(gap, _)| *gap).collect();
         let cut_off = inventory.cut_off(&lost, &found);
         Ok(Reading { answer, gaps, cut_off, mended, lost, missing: Vec::new(), needs_index, wrong })

@@ -14,6 +14,7 @@ test_each_release!(
     pruned_history_opens_and_reaches_a_new_device,
     three_voters_resume_and_commit_without_one,
     an_import_is_listed_and_can_be_undone,
+    attachments_move_to_packs_with_the_first_prune,
 );
 
 async fn each_device_opens_alone_and_rebuilds_its_index(release: &str) {
@@ -106,6 +107,18 @@ async fn an_import_is_listed_and_can_be_undone(release: &str) {
     assert_contains(&run_json(&laptop, &["import", "list"])["batches"], &expected["batches"]);
     run(&laptop, &["import", "undo", expected["last"].as_str().unwrap(), "--yes"]);
     recording.assert_export(&laptop, "undone");
+}
+
+async fn attachments_move_to_packs_with_the_first_prune(release: &str) {
+    let mut recording = Recording::open(release, "import").await;
+    let laptop = recording.start("laptop").await;
+    crate::collection::forget(&laptop).await;
+    let packs = crate::support::folder::store_files(&laptop, "pack");
+    assert!(packs[0].ends_with("00000001.pack"), "{packs:?}");
+    let adopted = std::fs::read(&packs[0]).unwrap();
+    assert!(!crate::support::folder::contains(&adopted, b"event"), "the history is erased");
+    recording.assert_intact(&laptop, "laptop");
+    assert_views(&laptop, &recording.expected["laptop"], &["attachments"]).await;
 }
 
 /// Compares the data that an export omits: attachments, conflicts and text marks.

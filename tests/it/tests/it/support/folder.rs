@@ -108,10 +108,29 @@ pub fn ends_of_sections(segment: &[u8]) -> Vec<usize> {
 
 /// The segment that a stopped pod writes to.
 pub fn segment(node: &Node) -> PathBuf {
-    let mut segments = std::fs::read_dir(store(&node.dir).join("segments")).unwrap().flatten();
-    let one = segments.next().unwrap().path();
-    assert!(segments.next().is_none(), "the pod has begun another segment");
+    let [one] = store_files(node, "car").try_into().expect("the pod has one segment");
     one
+}
+
+/// The segments (`car`) or the packs (`pack`) of a pod, in order.
+pub fn store_files(node: &Node, extension: &str) -> Vec<PathBuf> {
+    let all = fs::read_dir(store(&node.dir).join("segments")).unwrap().flatten();
+    let mut paths = Vec::from_iter(all.map(|file| file.path()));
+    paths.retain(|path| path.extension().is_some_and(|it| it == extension));
+    paths.sort();
+    paths
+}
+
+/// Flips a bit in the largest packed block of a pod.
+pub fn corrupt_largest_block(node: &Node) {
+    let sections = store_files(node, "pack").into_iter().flat_map(|path| {
+        let ends = ends_of_sections(&fs::read(&path).unwrap());
+        Vec::from_iter(ends.windows(2).map(|pair| (pair[1] - pair[0], pair[1], path.clone())))
+    });
+    let (_, end, path) = sections.max().expect("the pod has a packed block");
+    let mut bytes = fs::read(&path).unwrap();
+    bytes[end - 10] ^= 1;
+    fs::write(path, bytes).unwrap();
 }
 
 /// Whether `needle` is in `hay`.

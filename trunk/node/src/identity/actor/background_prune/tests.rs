@@ -9,7 +9,7 @@ use rhizome_doc::{Batch, ENTRY_SPACE, Mutation, STATE_SPACES, VIEW_SPACE};
 use rhizome_identity::DeviceKind;
 use rhizome_log::{Index, IndexError, MemoryIndex, Overlay, Visit, WriteBatch};
 use rhizome_replica::{PinPurpose, PinSet, space};
-use rhizome_schema::{Fields, Value};
+use rhizome_schema::{BlobRef, Fields, Value};
 use rhizome_store::Mark;
 use std::ops::Bound::{self, Excluded, Included, Unbounded};
 use std::ops::{ControlFlow, Range};
@@ -251,6 +251,27 @@ async fn a_dropped_block_that_a_new_attachment_needs_is_kept() {
     prune_around(&identity, COPIED, attach(&identity)).await;
     assert!(has_attachment(&identity).await && was_emptied(&identity));
     assert_equals_rebuild(node, identity).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_attachment_is_deleted_in_the_background_unless_a_concurrent_write_refers_to_it() {
+    for refers in [false, true] {
+        let (_dir, node, identity) = prunable().await;
+        attach(&identity).await;
+        write(&identity, 0..1).await;
+        snapshot::cut(&identity).await.unwrap();
+        let link = if refers { block().cid } else { Cid::of(Codec::Raw, b"other") };
+        let media_type = "image/png".to_owned();
+        let blob = BlobRef { link, key: [0; 32], bytes: 1, depth: 1, media_type, name: None };
+        let fields = Fields::from([("file".to_owned(), blob.to_value())]);
+        let batch = Batch::new(vec![Mutation::set("notes/new".parse().unwrap(), fields)]);
+        prune_around(&identity, SCANNING, async {
+            soon(identity.handle.write("app", None, batch.to_body().unwrap())).await.unwrap();
+        })
+        .await;
+        assert_eq!((has_attachment(&identity).await, was_emptied(&identity)), (refers, refers));
+        assert_equals_rebuild(node, identity).await;
+    }
 }
 
 #[test]
