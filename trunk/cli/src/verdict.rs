@@ -168,6 +168,9 @@ fn safe_sentence(status: &StatusAnswer) -> String {
     let seen = copy_seen(status).filter(|seen| seen + COPY_FRESH_MS < status.now_ms);
     let seen = seen.map(|seen| format!(", last seen {}", format::ago(status.now_ms, seen)));
     let seen = seen.unwrap_or_default();
+    if status.devices.iter().any(|device| device.this && device.attachments_behind > 0) {
+        return format!("All changes confirmed. Stored on {elsewhere}{seen}, and partly here.");
+    }
     format!("All changes confirmed. Stored here and on {elsewhere}{seen}.")
 }
 

@@ -102,6 +102,8 @@ pub struct Facts {
     pub attachments_only_here: u64,
     /// How many attachments that are here each other device lacks; counted on demand.
     attachments_lacking: BTreeMap<DeviceId, u64>,
+    /// The same for the file sets that this device leaves to its peers, including itself.
+    listed_lacking: BTreeMap<DeviceId, u64>,
     connected: BTreeMap<DeviceId, NetPath>,
     /// Devices that a peer says it reaches, and that peer.
     relayed: BTreeMap<DeviceId, DeviceId>,
@@ -187,10 +189,27 @@ impl Facts {
         let key = ("attachment copies", Vec::from_iter(members));
         let counts = Arc::clone(&self.scans).get(key, || {
             self.scan_attachments(index)?;
-            Ok((self.attachments_only_here, self.attachments_lacking.clone()))
+            Ok((
+                self.attachments_only_here,
+                self.attachments_lacking.clone(),
+                self.scan_listed(index)?,
+            ))
         })?;
-        (self.attachments_only_here, self.attachments_lacking) = Arc::unwrap_or_clone(counts);
+        (self.attachments_only_here, self.attachments_lacking, self.listed_lacking) =
+            Arc::unwrap_or_clone(counts);
         Ok(())
+    }
+
+    fn scan_listed(&self, index: &dyn Index) -> Result<BTreeMap<DeviceId, u64>, ApiError> {
+        let mut lacking: BTreeMap<DeviceId, u64> = BTreeMap::new();
+        let scanned = rhizome_replica::listed_file_sets(index, &mut |_, _, holders| {
+            // A set without a holder is released, or reported as missing.
+            let lacks = |device: &&DeviceId| !holders.is_empty() && !holders.contains(device);
+            for device in self.members.keys().filter(lacks) {
+                *lacking.entry(*device).or_default() += 1;
+            }
+        });
+        scanned.map(|()| lacking).map_err(|error| crate::api_error::replica(&error))
     }
 
     fn scan_attachments(&mut self, index: &dyn Index) -> Result<(), ApiError> {
@@ -281,6 +300,7 @@ impl Facts {
             unplaced_since_ms: None,
             attachments_only_here: 0,
             attachments_lacking: BTreeMap::new(),
+            listed_lacking: BTreeMap::new(),
             connected: BTreeMap::new(),
             relayed_voters: relayed_voters.collect(),
             relayed,
@@ -513,7 +533,8 @@ impl Facts {
         let votes = self.voters.contains(&member.id);
         let leads = self.leader() == Some(member.id);
         let this = member.id == self.me;
-        let attachments_behind = self.lacks_attachments(&member.id);
+        let listed = self.listed_lacking.get(&member.id).copied().unwrap_or_default();
+        let attachments_behind = self.lacks_attachments(&member.id) + listed;
         let behind = match self.replaced(member) {
             Some(_) => None,
             None if this => Some(0),

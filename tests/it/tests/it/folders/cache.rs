@@ -72,8 +72,9 @@ async fn files_larger_than_the_cache_sync_and_merge_and_are_not_reported_missing
     assert_restores(&world, &desk, "home/other", &other).await;
 
     // The desk neither counts as a copy nor appears to be downloading for ever.
-    let devices = laptop.devices().await;
-    assert!(devices.iter().any(|it| it.name == "desk" && !it.holds_all), "{devices:?}");
+    for devices in [laptop.devices().await, desk.devices().await] {
+        assert!(devices.iter().any(|it| it.name == "desk" && !it.holds_all), "{devices:?}");
+    }
     eventually(&laptop, "status", |status| !status.to_string().contains("copying")).await;
 
     // Only the desk can merge, and it has none of the three texts.
@@ -89,7 +90,7 @@ async fn files_larger_than_the_cache_sync_and_merge_and_are_not_reported_missing
     run(&desk, "log verify");
     assert_nothing_missing(&desk).await;
     run(&desk, "doctor --rebuild");
-    eventually(&desk, "status", |status| status["storage"]["attachments_missing"] == 0).await;
+    eventually(&desk, "status", |status| status["storage"]["attachments_missing"].is_null()).await;
     let total = Some((large.len() + other.len()) as u64);
     desk.eventually(&["cache", "all"], |it| it["kept_bytes"].as_u64() > total).await;
 }
