@@ -18,6 +18,11 @@ test('a new device does not claim to have everything before its history arrives'
   assert.deepEqual([tone, label], ['warn', 'Copying history']);
 });
 
+test('a device that has evicted files does not claim to have everything', () => {
+  const devices = [...synced.devices, { this: true, attachments_behind: 1 }];
+  assert.match(assess({ ...synced, devices }).detail, /^Everything is in 1 other place\./);
+});
+
 test('data is safe only if every space has another copy and no warning', () => {
   const trip = { kind: 'space', name: 'Trip', copies: 'elsewhere' };
   assert.equal(assess({ ...synced, holdings: [trip] }).tone, 'good');
