@@ -155,9 +155,7 @@ fn open_over(
     let (genesis, meta) = (home.genesis()?, home.meta()?);
     let hosted = rows.is_some() && !home.is_space();
     let (identity, keys) = (genesis.identity_id(), keys_of(&home, &genesis, hosted)?);
-    let folder = open_folder(&home, &meta, hosted)?;
-    // Before a torn tail is cut. A cloud peer writes no log.
-    let arrival = if hosted { Arrival::default() } else { folder.arrival() };
+    let (folder, arrival) = open_folder(&home, &meta, hosted)?;
     let (index, renewal) = open_index(rows, &folder, failures)?;
     go_on_doubting(handover.and_then(|one| one.missing_tail.clone()), &*index)?;
     let mut engine = open_engine(keys, genesis, &*index)?;
@@ -305,12 +303,15 @@ fn open_folder(
     home: &IdentityHome,
     meta: &IdentityMeta,
     hosted: bool,
-) -> Result<StoreFolder, OpenIdentityError> {
+) -> Result<(StoreFolder, Arrival), OpenIdentityError> {
     let is_gone = || matches!(home.store_dir().join("segments").try_exists(), Ok(false));
     if meta.begun && meta.addresses.is_empty() && !hosted && is_gone() {
         return Err(OpenIdentityError::Gone);
     }
-    Ok(StoreFolder::open(&home.store_dir())?)
+    let folder = StoreFolder::open(&home.store_dir())?;
+    // Before a torn tail is cut. A cloud peer writes no log.
+    let arrival = if hosted { Arrival::default() } else { folder.arrival() };
+    Ok((folder, arrival))
 }
 
 /// The rows in a `shared` index, or else the identity's own index and what opens it again.
