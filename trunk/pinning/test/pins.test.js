@@ -62,7 +62,8 @@ async function restoreByDate(t, pod, ...target) {
   const [empty, kit] = [await Pod.empty(t), ['--words-file', pod.words]];
   const { backups } = await empty.run('pin', 'history', ...target, ...kit);
   assert.equal(backups.length, 2);
-  await empty.run('pin', 'restore', ...target, ...kit, '--at', new Date(backups[1].created_ms).toISOString());
+  const retire = (await pod.run('status')).devices.flatMap(({ id }) => ['--retire', id]);
+  await empty.run('pin', 'restore', ...target, ...kit, ...retire, '--at', new Date(backups[1].created_ms).toISOString());
   assert.match(await empty.output(['data', 'get', 'plans/day']), /day 2/);
 }
 

@@ -35,7 +35,7 @@ async fn remote_files_are_fetched_or_the_earlier_backup_stays() {
 
     for (kind, source) in [("backup", file), ("pin", disk.as_str())] {
         let new = Device::new(&world, empty(&world, kind).await);
-        run(&new, &format!("{kind} restore {source} {kit} --offline"));
+        run(&new, &format!("{kind} restore {source} {kit} --offline --retire cloud"));
         new.add(&[]);
         new.files.receives("photo", &photo).await;
     }

@@ -93,7 +93,7 @@ async fn a_large_file_syncs_through_a_blind_host_survives_kills_and_restores_fro
     }
 
     let new = Device::new(&world, empty(&world, "new").await);
-    run(&new, &format!("pin restore {disk} {kit} --offline"));
+    run(&new, &format!("pin restore {disk} {kit} --offline --retire cloud"));
     new.add(&[]);
     assert_receives(&new, &video).await;
     assert_memory_is_bounded(&new, "restore");
