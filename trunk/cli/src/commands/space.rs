@@ -222,7 +222,10 @@ impl SpaceCommand {
 
 /// Refuses `--space` for a command that would ignore it and act on the user's own identity.
 pub(super) fn check_flag(method: &str, context: &Context) -> Result<(), ApiError> {
-    if context.space.is_none() || is_routed(method) || matches!(method, "export" | "app.grant") {
+    if context.space.is_none()
+        || is_routed(method)
+        || matches!(method, "export" | "app.grant" | "folder.copy")
+    {
         return Ok(());
     }
     let error = ApiError::new(Problem::USAGE, "this command does not take --space");
