@@ -15,7 +15,7 @@ mod lease;
 mod placement;
 mod settings;
 
-pub use evacuate::{evacuate, removal_caution};
+pub use evacuate::{evacuate, last_copies, removal_caution};
 pub use fetch::fetch_blocks;
 pub use lease::Lease;
 pub use placement::{Holders, Placement};
@@ -177,6 +177,7 @@ async fn trim_to(identity: &Identity, limit: Option<u64>) -> Result<Usage, ApiEr
     let plan = plan.map_err(|error| api_error::replica(&error))?;
     if let Some(mut change) = plan.change {
         change.spare(&cache.leases.policy(limit));
+        let _reserve = handle.store().borrow_reserve();
         handle.command(Command::Cache(Box::new(change))).await?;
     }
     let (listed_sets, lost_sets) = (plan.listed_sets, plan.lost_sets);

@@ -20,12 +20,12 @@ const RESERVE_BYTES: u64 = 64 << 20;
 /// The download stops after this long without a block.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Describes the files whose contents only `leaving` has, if there are any.
+/// Counts, by folder, the files whose contents only `leaving` has, if there are any.
 ///
 /// # Errors
 ///
 /// Fails if the replica cannot be read.
-pub async fn removal_caution(
+pub async fn last_copies(
     identity: &Identity,
     leaving: DeviceId,
 ) -> Result<Option<String>, ApiError> {
@@ -45,9 +45,19 @@ pub async fn removal_caution(
             parts.push(format!("{} and {old} in {}", counted(files, "file", "files"), folder.name));
         }
     }
-    if parts.is_empty() {
-        return Ok(None);
-    }
+    Ok((!parts.is_empty()).then(|| parts.join("; ")))
+}
+
+/// Says what removing `leaving` does to its [`last_copies`].
+///
+/// # Errors
+///
+/// Fails if the replica cannot be read.
+pub async fn removal_caution(
+    identity: &Identity,
+    leaving: DeviceId,
+) -> Result<Option<String>, ApiError> {
+    let Some(what) = last_copies(identity, leaving).await? else { return Ok(None) };
     let facts = Facts::of(identity).await?;
     let outcome = match is_reachable_host(&facts, leaving) {
         true => {
@@ -56,7 +66,7 @@ pub async fn removal_caution(
         }
         false => "They are lost, unless a synced directory, another device or a backup has them",
     };
-    let (name, what) = (facts.name(&leaving), parts.join("; "));
+    let name = facts.name(&leaving);
     Ok(Some(format!("only {name} is known to store {what}. {outcome}")))
 }
 

@@ -70,7 +70,33 @@ pub(super) async fn left_on(node: &Node, identity: &Identity, peer: &Member) -> 
         return Vec::new();
     }
     let holdings = node.holdings(identity).await;
-    holdings.iter().filter_map(|holding| stays_on(holding, peer)).collect()
+    let mut left = Vec::new();
+    for holding in &holdings {
+        left.extend(stays_on(holding, peer));
+        let Some(space) = holding.replica().filter(|_| holding.host() == Some(peer.id)) else {
+            continue;
+        };
+        let name = &peer.name;
+        match Box::pin(only_on_hosts(space)).await {
+            Ok(files) if files.is_empty() => {}
+            Ok(files) => left.push(format!(
+                "only {name} is known to store {files} of {holding}. They are lost with that \
+                 account, unless you first move the space or run rhizome folder cache all"
+            )),
+            Err(error) => left.push(format!("cannot check {holding}'s files: {}", error.message)),
+        }
+    }
+    left
+}
+
+/// Counts the synced files whose only copy is on a host of this space.
+async fn only_on_hosts(space: &Identity) -> Result<String, ApiError> {
+    let (facts, mut files) = (Facts::of(space).await?, Vec::new());
+    let hosts = Vec::from_iter(facts.others().filter(|it| !it.trusted).map(|it| it.id));
+    for host in hosts {
+        files.extend(rhizome_node::file_cache::last_copies(space, host).await?);
+    }
+    Ok(files.join("; "))
 }
 
 /// Describes a holding that is, or may be, on `peer`, with the way to move it.

@@ -175,4 +175,8 @@ async fn members_of_a_hosted_space_fetch_its_files_on_demand() {
     ben.files.write("reply", "from Ben");
     ana.files.receives("reply", "from Ben").await;
     assert_eq!(converge(&[&ana.files, &ben.files]).await.len(), 41);
+    evicts_all(&ben).await;
+    evicts_all(&ana).await;
+    let removed = run(&ana, "peer remove cloud").to_string();
+    assert!(removed.contains("in docs of space Trip"), "{removed}");
 }
