@@ -119,12 +119,12 @@ impl Run<'_> {
         versions::delete_newest(world, ledger, 0);
         heal(world);
         upkeep.expire_urgently(world, ledger);
-        invariant::check_freed(world, ledger, host::current(world));
         for pod in lost::survivors(world) {
             upkeep::want(world, pod, ledger.needed_blocks());
         }
         heal(world);
         invariant::check_readable(world, ledger);
+        invariant::check_freed(world, ledger, host::current(world));
         let counts = world.counts;
         let done = [counts.releases, counts.evicted, counts.collected, counts.put_back];
         assert!(!done.contains(&0), "the run skipped a part of the scenario: {counts:?}");
