@@ -125,7 +125,7 @@ pub enum Status {
         /// enough.
         versions: u64,
     },
-    /// It cannot, usually because of [`Pause::Incomplete`], [`Pause::Removed`] or [`Pause::Quota`].
+    /// It cannot, usually because of [`Pause::Incomplete`] or [`Pause::Removed`].
     Paused(Pause),
 }
 

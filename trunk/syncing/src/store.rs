@@ -223,7 +223,7 @@ impl Store for PodStore {
         contents: &mut dyn Read,
     ) -> Result<BlobRef, StoreError> {
         self.replica.file_cache().note_stored(size);
-        self.uploads.write(size, contents, self.condition.quota)
+        self.uploads.write(size, contents, &self.condition)
     }
 
     fn commit(&mut self, changes: &[Change], now_ms: u64) -> Result<(), StoreError> {

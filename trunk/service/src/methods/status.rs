@@ -430,7 +430,8 @@ fn full(facts: &Facts) -> Option<State> {
             reason,
             &format!(
                 "{action}, or add another cloud peer; to free the space of deleted data: rhizome \
-                 snapshot create, then rhizome snapshot prune --forget-history"
+                 snapshot create, then rhizome snapshot prune --forget-history; for synced files, \
+                 rhizome folder expire NAME"
             ),
         ),
         None => attention(reason, &action),

@@ -18,6 +18,8 @@ pub(crate) struct Condition {
     pub is_read_only: bool,
     /// The smallest quota of its hosts, in bytes.
     pub quota: Option<u64>,
+    /// Whether a host is full. Only uploads stop then, because deletions are what frees it.
+    pub is_quota_full: bool,
 }
 
 impl Condition {
@@ -30,9 +32,7 @@ impl Condition {
             let meta = replica.home.meta()?;
             let quotas = hosts.iter().filter_map(|host| meta.quotas.get(&host.to_string()));
             condition.quota = quotas.clone().map(|quota| quota.bytes).min();
-            if quotas.clone().any(|quota| quota.full) {
-                condition.pause.get_or_insert(Pause::Quota);
-            }
+            condition.is_quota_full = quotas.clone().any(|quota| quota.full);
         }
         Ok(condition)
     }
@@ -51,7 +51,7 @@ impl Condition {
         let hosts = state.devices().filter(|(_, it)| it.is_live() && !it.holds_keys());
         let is_read_only = state.role_of(&me) == Some(Role::Reader);
         let condition =
-            Self { pause, device: device_name(replica, &me), is_read_only, quota: None };
+            Self { pause, device: device_name(replica, &me), is_read_only, ..Self::default() };
         (condition, hosts.map(|(id, _)| id).collect())
     }
 }

@@ -2,7 +2,7 @@
 //! signature, one group commit and one offer per thousand. A larger file has its own, so that
 //! expiry can tell its blocks from the manifest alone.
 
-use super::{FILE_BYTES_MAX, blocks_of, store_error};
+use super::{Condition, FILE_BYTES_MAX, blocks_of, store_error};
 use rhizome_api::format;
 use rhizome_files::BlobRef;
 use rhizome_folder::StoreError;
@@ -58,14 +58,14 @@ impl Uploads {
         Self { replica, runtime, sealer, set, failure, stored_bytes, buffer }
     }
 
-    /// Adds a file of `size` bytes. `quota` is the smallest quota of the replica's hosts.
+    /// Adds a file of `size` bytes.
     pub fn write(
         &mut self,
         size: u64,
         contents: &mut dyn Read,
-        quota: Option<u64>,
+        condition: &Condition,
     ) -> Result<BlobRef, StoreError> {
-        self.check_size(size, quota)?;
+        self.check_size(size, condition)?;
         let blob = match blocks_of(size) {
             1 => self.write_small(size, contents)?,
             _ => self.write_large(size, contents)?,
@@ -114,7 +114,7 @@ impl Uploads {
         pinned.and(failure.map_or(Ok(sealer), Err))
     }
 
-    fn check_size(&mut self, size: u64, quota: Option<u64>) -> Result<(), StoreError> {
+    fn check_size(&mut self, size: u64, condition: &Condition) -> Result<(), StoreError> {
         if size > FILE_BYTES_MAX {
             let limit = format::bytes(FILE_BYTES_MAX);
             return Err(StoreError::Content(format!("the file is larger than {limit}")));
@@ -124,9 +124,10 @@ impl Uploads {
         if free.is_ok_and(|free| free < unwritten + size + RESERVE_BYTES) {
             return Err(StoreError::Full);
         }
-        let Some(quota) = quota else { return Ok(()) };
+        let Some(quota) = condition.quota else { return Ok(()) };
         let stored = self.stored_bytes.map_or_else(|| self.estimate_hosted_bytes(quota), Ok)?;
-        if *self.stored_bytes.insert(stored) + size > quota / 100 * QUOTA_PERCENT {
+        self.stored_bytes = Some(stored);
+        if condition.is_quota_full || stored + size > quota / 100 * QUOTA_PERCENT {
             let quota = format::bytes(quota);
             let reason = format!(
                 "the file does not fit into the cloud peer's quota of {quota}; \

@@ -101,7 +101,6 @@ impl Blocked {
             Pause::Disk(_) => format!("check the permissions and free space of {}", word(&dir)),
             Pause::Incomplete => "bring another device or the cloud peer online".to_owned(),
             Pause::Removed => entry.remove_command(),
-            Pause::Quota => "ask the host for a larger quota; see rhizome peer list".to_owned(),
             Pause::VersionLimit(_) => "sync further files in a space: rhizome space create".into(),
             Pause::Store(_) => "rhizome doctor".to_owned(),
         };
