@@ -9,11 +9,13 @@
 //! - `timers`: the stored start of each grace period and absence
 //! - `expiry`: deleting old file versions and releasing their contents
 //! - `refetch`: downloading a released attachment that is referenced again
+//! - `sole_copies`: when a host waits although the tenant is short of quota
 //! - `dormancy`: marking absent devices as away, so that they do not block collection
 
 pub(crate) mod dormancy;
 pub mod expiry;
 pub(crate) mod refetch;
+pub(crate) mod sole_copies;
 mod timers;
 
 pub use timers::is_grace_over;
@@ -122,7 +124,14 @@ pub async fn collect(identity: &Identity, now_ms: u64) -> Result<u64, ApiError> 
     let mut freed = 0;
     if *swept != inputs {
         *swept = inputs;
-        freed = sweep(identity, &swept.0, is_full).await?;
+        let mut due = Vec::new();
+        for one in &swept.0 {
+            let is_early = !one.is_own && !expired.contains(&one.id);
+            if !(is_early && sole_copies::are_at_risk(identity, &one.id).await?) {
+                due.push(*one);
+            }
+        }
+        freed = sweep(identity, &due, is_full).await?;
         update_quota(identity).await?;
         block_in_place(|| timers::finish(&collector.timers, &expired));
     }

@@ -323,7 +323,11 @@ pub(crate) fn expired(answer: &ExpireAnswer, look: &Look) -> String {
         (None, Some(reason)) => {
             format!("Deleted {versions}.\nThe space returns later; {}.\n", clean_line(reason))
         }
-        (None, None) => done(&format!("Deleted {versions}."), look),
+        (None, None) => {
+            let later = "Other devices free the space after 14 days. So does a cloud peer, unless \
+                         it is over half full\nand no other device has left files to it.\n";
+            done(&format!("Deleted {versions}."), look) + if look.quiet { "" } else { later }
+        }
     }
 }
 

@@ -377,6 +377,10 @@ pub async fn takes(
     device: DeviceId,
     (message, bytes): (&Message, usize),
 ) -> bool {
+    let has_cache = identity.hosted && matches!(message, Message::Declined { .. });
+    if has_cache && is_live(identity, device).await {
+        crate::collection::sole_copies::note_cache(identity, &device);
+    }
     if identity.quota.is_none() && !(identity.hosted && may_cost_much(message, bytes)) {
         return true;
     }

@@ -223,10 +223,10 @@ async fn a_pod_without_the_contents_frees_a_full_host_which_keeps_the_survivors(
     laptop.add(&[]);
     evicts_all(&laptop).await;
     shrink_below(&[&laptop], 2 << 20).await;
-    (1..5).for_each(|n| laptop.files.remove(&format!("photo-{n}")));
-    laptop.upload().await;
     laptop.files.write("video", noise(3000));
     laptop.ordered_by(&["laptop"]).await;
+    (1..5).for_each(|n| laptop.files.remove(&format!("photo-{n}")));
+    laptop.eventually(&["expire", FOLDER, "--dry-run"], |it| it["versions"] == 4).await;
 
     laptop.eventually(&["expire", FOLDER], |_| true).await;
     laptop.eventually(&["wait"], |_| true).await;
@@ -257,4 +257,33 @@ async fn emptying_the_trash_frees_a_full_disk() {
     assert!(laptop.status().await.storage.segment_bytes < 2 << 20);
     disk.free();
     assert_files_return(&laptop, &[]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 4)]
+async fn a_host_that_is_short_of_quota_keeps_the_grace_period_if_another_device_has_a_cache() {
+    let world = World::new();
+    let (mut laptop, mut desk, mut cloud) = pair(&world).await;
+    limit(&cloud, QUOTA).await;
+    desk.folder(&["cache", "0"]);
+    desk.files.write("video", noise(3500));
+    converge(&[&laptop.files, &desk.files]).await;
+    evicts_all(&desk).await;
+    let calendar = Calendar::take_over([&mut laptop.node, &mut desk.node, &mut cloud]).await;
+    laptop.files.remove("video");
+    desk.files.loses("video").await;
+    laptop.eventually(&["expire", FOLDER], |_| true).await;
+    let is_settled = async || {
+        let tenant = calendar.pods[2].identities().pop().ok_or("no tenant")?;
+        let all = tenant.handle.look(rhizome_replica::Replica::releases).await.unwrap().unwrap();
+        all.iter().any(|it| it.is_settled).then_some(tenant).ok_or(format!("{all:?}"))
+    };
+    let tenant = until("the host has the release", PATIENCE, is_settled).await;
+    tenant.collect_garbage(now_ms()).await.unwrap();
+    assert!(stored(&cloud) > 3500 << 10);
+    tenant.collect_garbage(now_ms() + 15 * DAY_MS).await.unwrap();
+    shrink_below(&[&cloud], 2 << 20).await;
+    drop(tenant);
+    for pod in &calendar.pods {
+        pod.stop().await;
+    }
 }
