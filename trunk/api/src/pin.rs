@@ -5,6 +5,9 @@ use crate::backup::BackupFailure;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+/// While the pod's folder has this file, the pod dials no peer. A restore by date creates it.
+pub const ISOLATED_FILE: &str = "isolated";
+
 /// The location of a pin target, and its credentials.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct PinLocation {

@@ -4,7 +4,7 @@ use crate::audit::Audit;
 use crate::{Events, run, targets};
 use futures_util::FutureExt;
 use rhizome_api::backup::BackupFailure;
-use rhizome_api::pin::{PinLocation, PinRun, PinStatus};
+use rhizome_api::pin::{ISOLATED_FILE, PinLocation, PinRun, PinStatus};
 use rhizome_api::status::{Finding, StatusAnswer};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
@@ -271,7 +271,13 @@ impl IdentityHook for ScheduleHook {
     }
 
     fn warnings(&self, node: &Node, identity: &Identity) -> Vec<Finding> {
-        warnings(node, identity)
+        let (mut all, marker) = (warnings(node, identity), node.dir().join(ISOLATED_FILE));
+        if marker.exists() {
+            let detail = "this pod was restored to an earlier date, and contacts no peer";
+            let action = format!("to sync again, delete {}", marker.display());
+            all.push(Finding::warning("backup", detail.to_owned(), action));
+        }
+        all
     }
 
     fn opened(&self, node: &Node, identity: &Arc<Identity>) {

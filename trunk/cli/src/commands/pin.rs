@@ -9,9 +9,10 @@ use crate::{format, prompt, render};
 use clap::{Args, Subcommand};
 use rhizome_api::backup::HoldingState;
 use rhizome_api::pin::{
-    PinAddRequest, PinEvent, PinExportRequest, PinHistoryRequest, PinListAnswer, PinLocation,
-    PinRemoveRequest, PinRunRequest,
+    ISOLATED_FILE, PinAddRequest, PinEvent, PinExportRequest, PinHistoryRequest, PinListAnswer,
+    PinLocation, PinRemoveRequest, PinRunRequest,
 };
+use rhizome_api::recovery::RestoreAnswer;
 use rhizome_api::{
     ApiError, Empty, Exit, IdentityList, Method, PinAdd, PinExport, PinHistory, PinList, PinRemove,
     PinSync, PinVerify, Problem, RecoveryRestore, Secret, word,
@@ -272,12 +273,34 @@ async fn isolate_pod(context: &Context) -> Result<(), ApiError> {
         context.say("To turn it on: rhizome config unset lan, with the same --dir");
         return Ok(());
     }
-    if context.client().await?.call::<IdentityList>(&Empty {}).await?.0.identities.is_empty() {
+    if is_empty(context).await? {
         context.warn("unless this pod runs with --no-lan, nearby devices can send later changes");
         return Ok(());
     }
     let message = "cannot restore an earlier date into a pod that has an identity";
     Err(ApiError::new(Problem::EXISTS, message).hint("repeat the command with --dir NEW"))
+}
+
+async fn is_empty(context: &Context) -> Result<bool, ApiError> {
+    Ok(context.client().await?.call::<IdentityList>(&Empty {}).await?.0.identities.is_empty())
+}
+
+/// `--offline` alone would let the restored spaces reach their hosts.
+async fn restore_isolated(
+    words: Secret,
+    args: RestoreArgs,
+    context: &Context,
+) -> Result<RestoreAnswer, ApiError> {
+    let marker = context.dir.join(ISOLATED_FILE);
+    let created = std::fs::File::create(&marker).and_then(|file| file.sync_all());
+    created.map_err(|error| ApiError::from_error(Problem::LOCAL_FILE, &error))?;
+    let restored = recovery::restore_with(words, args, context).await;
+    if restored.is_err() && is_empty(context).await.unwrap_or(false) {
+        let _ = std::fs::remove_file(marker);
+    } else {
+        context.say(&format!("This pod contacts no peer until you delete {}.", marker.display()));
+    }
+    restored
 }
 
 /// Downloads the backup into the pod's folder, and restores it like any backup file.
@@ -308,7 +331,10 @@ async fn restore(args: PinRestoreArgs, context: &Context) -> Result<Exit, ApiErr
     let download = call::<PinExport>(&request, context).await?;
     context.say(render::pin::downloaded(&download, &context.errors).trim_end());
     let args = RestoreArgs { peer: None, file: Some(file.clone()), options };
-    let answer = recovery::restore_with(words, args, context).await?;
+    let answer = match at_ms.is_some() && !dry_run {
+        true => restore_isolated(words, args, context).await?,
+        false => recovery::restore_with(words, args, context).await?,
+    };
     if !dry_run {
         context.warn("pins are not restored; to resume backups, run rhizome pin add NAME ADDRESS");
     }

@@ -6,6 +6,7 @@ use crate::Node;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use rhizome_api::ApiError;
+use rhizome_api::pin::ISOLATED_FILE;
 use rhizome_home::clock;
 use rhizome_net::{Carrier, ConnectError, Expect, Link, PeerAddress, TunnelUrl};
 use std::collections::BTreeSet;
@@ -207,6 +208,9 @@ impl<'a> Dial<'a> {
         routes: Vec<Route>,
         mut errors: Vec<ConnectError>,
     ) -> Result<Link, Vec<ConnectError>> {
+        if self.node.dir().join(ISOLATED_FILE).exists() {
+            return Err(errors);
+        }
         let attempt = |delay: Duration, route: Route| async move {
             sleep(delay).await;
             (self.over(route.clone()).await, route)

@@ -1,12 +1,13 @@
 //! Pins that keep several dated backups.
 
-use super::backups::{owner, path, prints, says, words};
+use super::backups::{path, prints, says, words};
 use super::pins::files;
-use super::{empty, person, reads, run, write};
-use crate::support::{Node, World, add_peer, random};
+use super::{empty, person, reads, run, trip, write};
+use crate::support::{Node, World, random};
 use rhizome_schema::Timestamp;
 use serde_json::{Value as Json, json};
 use std::fs;
+use std::time::Duration;
 
 fn history(node: &Node) -> Vec<Json> {
     run(node, "pin history disk")["backups"].as_array().unwrap().clone()
@@ -20,10 +21,7 @@ async fn write_large(node: &Node) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_restore_by_date_has_that_dates_data_although_the_host_has_later_changes() {
     let world = World::new();
-    let (ana, new, mut cloud) =
-        tokio::join!(owner(&world), empty(&world, "new"), world.host("cloud"));
-    cloud.start().await;
-    add_peer(&ana, &cloud).await;
+    let ((ana, _ben, _cloud), mut new) = tokio::join!(trip(&world), empty(&world, "new"));
     let (disk, kit) = (path(&world, "disk"), words(&world, &ana).await);
     write_large(&ana).await;
     says(&ana, &format!("pin add disk {disk} --keep 0"), 2, "from 1 to");
@@ -47,12 +45,19 @@ async fn a_restore_by_date_has_that_dates_data_although_the_host_has_later_chang
     says(&new, &just_before(&backups[2]), 5, "no backup from that time");
     super::refused(&ana, &just_before(&backups[1]), 6, "has an identity");
     run(&new, &just_before(&backups[1]));
-    reads(&new, "plan", "Oslo").await;
+    // A space dials its host as soon as the restore ends.
+    tokio::time::sleep(Duration::from_secs(3)).await;
+    assert_eq!(run(&new, "data get notes/plan --space Trip")["document"]["fields"]["text"], "Oslo");
     assert_eq!(new.get("notes/city").await.unwrap()["name"], "Oslo");
     assert_eq!(new.get("notes/large").await.unwrap(), ana.get("notes/large").await.unwrap());
 
     let last = &run(&ana, &format!("pin add disk {disk} --keep 1"))["pins"][0]["last"];
     assert_eq!(last["blocks"], files(disk.as_ref()).len() - 1);
+
+    new.stop().await;
+    fs::remove_file(new.dir.join("isolated")).unwrap();
+    new.start().await;
+    reads(&new, "plan", "Riga").await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
