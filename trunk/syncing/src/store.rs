@@ -228,6 +228,9 @@ impl Store for PodStore {
 
     fn commit(&mut self, changes: &[Change], now_ms: u64) -> Result<(), StoreError> {
         let _protects_contents = self.uploads.finish()?;
+        // A file must reach the trash before `folder expire` can free a full disk.
+        let only_deletes = changes.iter().all(|change| change.add.is_empty());
+        let _reserve = only_deletes.then(|| self.replica.handle.store().borrow_reserve());
         let mut writer = Writer::new(self.versions(), now_ms);
         let written = self.runtime.block_on(async {
             for change in changes {

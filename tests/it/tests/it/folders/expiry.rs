@@ -250,9 +250,10 @@ async fn emptying_the_trash_frees_a_full_disk() {
     laptop.files.write("plan", "kept");
     laptop.add(&[]);
     laptop.folder(&["wait"]);
+    // Within the reserve, which only operations that free space may use.
+    disk.fill(15 << 20);
     laptop.files.remove("video");
     laptop.folder(&["wait"]);
-    disk.fill(0);
     assert_eq!(laptop.folder(&["expire", FOLDER, "--trash"])["versions"], 1);
     assert!(laptop.status().await.storage.segment_bytes < 2 << 20);
     disk.free();

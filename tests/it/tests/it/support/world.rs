@@ -182,10 +182,7 @@ impl Node {
     /// Starts it as a process.
     pub fn spawn(&mut self) {
         let log = OpenOptions::new().create(true).append(true).open(&self.log).unwrap();
-        let mut command = match &self.inside {
-            None => Command::new(self.program()),
-            Some(disk) => disk.command(&self.program()),
-        };
+        let mut command = self.bare_command();
         command.arg("--dir").arg(&self.dir).arg("run");
         command.arg("--listen").arg(self.listen.to_string());
         if !self.lan {
@@ -201,7 +198,15 @@ impl Node {
 
     /// A command for this pod, run by the pod's own binary.
     pub fn command(&self, words: &[&str]) -> Command {
-        command_of(&self.program(), &self.dir, words)
+        command_of(self.bare_command(), &self.dir, words)
+    }
+
+    /// The pod's binary, in the mount namespace of its disk.
+    fn bare_command(&self) -> Command {
+        match &self.inside {
+            None => Command::new(self.program()),
+            Some(disk) => disk.command(&self.program()),
+        }
     }
 
     fn program(&self) -> PathBuf {
@@ -348,11 +353,10 @@ pub fn binary() -> PathBuf {
 
 /// A command for the pod that runs in a folder; what it says to people is kept.
 pub fn rhizome(dir: &Path, words: &[&str]) -> Command {
-    command_of(&binary(), dir, words)
+    command_of(Command::new(binary()), dir, words)
 }
 
-fn command_of(program: &Path, dir: &Path, words: &[&str]) -> Command {
-    let mut command = Command::new(program);
+fn command_of(mut command: Command, dir: &Path, words: &[&str]) -> Command {
     command.arg("--no-start").arg("--dir").arg(dir).args(words).stderr(Stdio::piped());
     command
 }
