@@ -2,6 +2,7 @@
 
 use crate::access::manageable;
 use crate::health::{Fault, Health};
+use crate::hosting::remove_host;
 use crate::membership::{Membership, confirmation};
 use rhizome_api::space::{SpaceInfo, SpaceReformRequest};
 use rhizome_api::{ApiError, Problem};
@@ -103,6 +104,12 @@ impl Membership {
         } else if before.reaches_peer() && self.entry()?.sponsor {
             let host = self.add_host(&person(&*self.identity).await?, space).await?;
             self.verify_host(space, host).await?;
+        } else if space.handle.look(|replica, _| replica.is_on_demand()).await? {
+            // While a lost host is a member, the files that were left to it count as stored.
+            let lost = before.hosts().filter(|host| before.is_abandoned(host));
+            for host in Vec::from_iter(lost.map(|host| host.id)) {
+                remove_host(space, host).await?;
+            }
         }
         Ok(())
     }

@@ -162,7 +162,8 @@ async fn files_return_from_the_directory_after_the_host_is_rolled_back_or_lost()
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn members_of_a_hosted_space_fetch_its_files_on_demand() {
     let world = World::new();
-    let ((ana, _cloud), ben) = tokio::join!(hosted(&world), crate::spaces::person(&world, "Ben"));
+    let ((ana, mut cloud), ben) =
+        tokio::join!(hosted(&world), crate::spaces::person(&world, "Ben"));
     let ben = Device::new(&world, ben);
     run(&ana, "space create Trip");
     (0..40).for_each(|n| ana.files.write(&format!("{n}"), noise(n, 3_000)));
@@ -179,4 +180,9 @@ async fn members_of_a_hosted_space_fetch_its_files_on_demand() {
     evicts_all(&ana).await;
     let removed = run(&ana, "peer remove cloud").to_string();
     assert!(removed.contains("in docs of space Trip"), "{removed}");
+
+    // After the host is lost, the files return from the directories.
+    cloud.stop().await;
+    run(&ana, "space reform Trip --anyway");
+    ana.eventually(&["cache"], |it| it["kept_bytes"].as_u64() >= Some(120_000)).await;
 }
