@@ -12,6 +12,9 @@ use rhizome_doc::EVENTS;
 use rhizome_log::Index;
 use rhizome_schema::{CollectionPath, DocPath};
 
+/// The app of synced folders, which is in scope only if it is named.
+const FILES_APP: &str = "org.rhizome.files";
+
 /// The default limit. It is low because each document is rebuilt from its changes.
 const LIMIT_DEFAULT: u64 = 20;
 const LIMIT_MAX: u64 = 200;
@@ -132,7 +135,8 @@ impl UndeleteScope {
     /// Fails if the index cannot be read.
     pub fn apps(&self, index: &dyn Index) -> Result<Vec<String>, ApiError> {
         let mut apps = walk::apps(index)?;
-        apps.retain(|app| self.app().is_none_or(|only| only == app));
+        // Deleted file versions have expired, and their contents are gone.
+        apps.retain(|app| self.app().map_or(app != FILES_APP, |only| only == app));
         Ok(apps)
     }
 

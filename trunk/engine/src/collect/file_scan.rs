@@ -113,7 +113,7 @@ impl FileScan {
                     }
                     Some(it) => found.others.add_event(&it.body),
                     None => {
-                        found.others.is_incomplete |= !is_void(replica, access, &log, *head + 1)?
+                        found.others.is_incomplete |= !is_void(replica, access, &log, *head + 1)?;
                     }
                 }
                 *head += 1;

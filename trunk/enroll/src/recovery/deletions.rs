@@ -4,7 +4,7 @@ use crate::backup::Backup;
 use rhizome_api::ApiError;
 use rhizome_api::recovery::MassDeletion;
 use rhizome_doc::{Documents, Record};
-use rhizome_engine::Checkpoint;
+use rhizome_engine::{Checkpoint, FILES_APP};
 use rhizome_node::{Identity, api_error};
 use rhizome_request::is_note;
 use rhizome_request::walk::{Walk, apps};
@@ -22,6 +22,8 @@ pub(super) fn find(
             match record.value {
                 _ if is_note(app, &path) => {}
                 Some(_) => is_empty = false,
+                // An expired file version.
+                None if app == FILES_APP => {}
                 None => count(&mut tombstones, &record),
             }
             true
@@ -29,7 +31,7 @@ pub(super) fn find(
     }
     let (mut deleted, mut documents, mut failure) = (None, 0, None);
     if let Some((file, checkpoint)) = file.filter(|_| tombstones.is_some()) {
-        for (app, root) in &checkpoint.apps {
+        for (app, root) in checkpoint.apps.iter().filter(|(app, _)| app != FILES_APP) {
             let current = Documents::new(app);
             file.scan(*root, |found| {
                 if let Some(path) = DocPath::from_key(&found.key).filter(|it| !is_note(app, it))

@@ -176,6 +176,9 @@ async fn emptying_the_trash_waits_for_an_absent_device_and_keeps_what_it_renamed
         assert_eq!(device.folder(&["wait"])["folders"][0]["skipped_count"], 0);
     }
     shrink_below(&[&laptop, &desk, &cloud], 2 << 20).await;
+    run(&laptop, "data set notes/a text=a");
+    run(&laptop, "data delete notes/a");
+    run(&laptop, "data undelete --since 1h");
     assert_eq!(laptop.count_versions("plan").await, 2);
     assert_eq!(laptop.versions().await.len(), 3);
 }
@@ -251,7 +254,7 @@ async fn emptying_the_trash_frees_a_full_disk() {
     laptop.add(&[]);
     laptop.folder(&["wait"]);
     // Within the reserve, which only operations that free space may use.
-    disk.fill(15 << 20);
+    disk.fill(9 << 20);
     laptop.files.remove("video");
     laptop.folder(&["wait"]);
     assert_eq!(laptop.folder(&["expire", FOLDER, "--trash"])["versions"], 1);
