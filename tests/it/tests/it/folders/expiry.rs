@@ -254,7 +254,7 @@ async fn emptying_the_trash_frees_a_full_disk() {
     laptop.add(&[]);
     laptop.folder(&["wait"]);
     // Within the reserve, which only operations that free space may use.
-    disk.fill(9 << 20);
+    disk.fill(11 << 20);
     laptop.files.remove("video");
     laptop.folder(&["wait"]);
     assert_eq!(laptop.folder(&["expire", FOLDER, "--trash"])["versions"], 1);
