@@ -9,6 +9,7 @@ use rhizome_block::{Block, Cid, Codec};
 use rhizome_cluster::{Certificate, OrderedEntry};
 use rhizome_identity::ControlRecord;
 use rhizome_log::{EventId, LogId, Payload, RunSignature};
+use std::collections::BTreeSet;
 
 /// An event between its staging and its durability.
 #[derive(Clone, Debug)]
@@ -80,6 +81,8 @@ pub(crate) struct Batch {
     blocks: Vec<Block>,
     /// What each block means, and the commands to acknowledge in between.
     staged: Vec<Staged>,
+    /// The blocks of sets among them.
+    set_blocks: BTreeSet<Cid>,
     /// An append was handed to the driver and is not durable yet.
     appending: bool,
 }
@@ -126,8 +129,11 @@ impl Batch {
         self.push(Staged::Certificate(certificate), block);
     }
 
+    /// Two peers can deliver the same block before it has an index row. It is stored once.
     pub(crate) fn stage_block(&mut self, block: Block) {
-        self.push(Staged::Block(block.cid), block);
+        if self.set_blocks.insert(block.cid) {
+            self.push(Staged::Block(block.cid), block);
+        }
     }
 
     pub(crate) fn stage_seal(&mut self, block: Block) {
@@ -148,6 +154,7 @@ impl Batch {
     /// Ends the append, and returns what its blocks mean.
     pub(crate) fn finish_append(&mut self) -> Vec<Staged> {
         self.appending = false;
+        self.set_blocks.clear();
         std::mem::take(&mut self.staged)
     }
 
@@ -193,5 +200,22 @@ impl Batch {
 
     pub(crate) fn clear(&mut self) {
         (self.blocks, self.staged) = (Vec::new(), Vec::new());
+        self.set_blocks.clear();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_block_is_staged_once_per_append() {
+        let (mut batch, block) = (Batch::default(), Block::raw(vec![1]));
+        for _ in 0..2 {
+            batch.stage_block(block.clone());
+            batch.stage_block(block.clone());
+            batch.start_append(&mut Vec::new());
+            assert_eq!(batch.finish_append().len(), 1);
+        }
     }
 }
