@@ -110,7 +110,7 @@ fn next_number(batch: &Batch, access: &Access) -> Result<u64> {
     Ok(next + batch.staged().iter().filter(|it| matches!(it, Staged::Discard(_))).count() as u64)
 }
 
-/// Recording the blocks that were [given up](crate::give_up_block) keeps them out of a rebuilt index.
+/// Recording blocks that were [given up](crate::give_up_block) keeps them out of a rebuilt index.
 fn without_rows(batch: &Batch, access: &Access, blocks: &[Cid]) -> Result<Vec<Cid>> {
     let staged: BTreeSet<Cid> = batch.blocks().iter().map(|block| block.cid).gather();
     let mut absent = Vec::new();

@@ -131,7 +131,7 @@ impl Replica {
         }
     }
 
-    /// Evaluates a command.
+    /// Evaluates a command. `step` handles those that concern only the local store.
     fn command_change(
         &mut self,
         tick: Tick,
@@ -144,9 +144,7 @@ impl Replica {
                 .releases
                 .sign_release(&self.keys, &self.members, &mut self.batch, *release)
                 .map(|()| None)?,
-            Command::Discard(_) => unreachable!("`step` stages discards"),
-            // Only a browser, which has no cache, gets here.
-            Command::Cache(_) => None,
+            Command::Discard(_) | Command::Cache(_) => None,
             Command::Seal => {
                 self.seals.want_seal();
                 None

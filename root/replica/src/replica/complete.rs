@@ -140,9 +140,7 @@ impl Replica {
             }
             Staged::Fork(log, bytes) => access.index.put(rows::forked_key(&log), bytes),
             Staged::Seal { bytes } => {
-                if self.seals.note_seal(access, bytes.clone()) {
-                    news.seals.push(bytes);
-                }
+                news.seals.extend(self.seals.note_seal(access, bytes.clone()).then_some(bytes));
             }
             Staged::Command(ticket, outcome) => done.push(Effect::Done(ticket, outcome)),
         }

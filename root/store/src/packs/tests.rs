@@ -1,3 +1,5 @@
+//! Packs under rewrites, power loss, disk errors and corruption.
+
 use super::*;
 use crate::{Change, Crash, MemoryDisk, Section, SegmentsConfig, Store, WatchedDisk};
 use rhizome_block::Block;

@@ -163,6 +163,7 @@ pub const TABLE: &[Row] = &[
             "trunk/node",
         ],
     ),
+    io("trunk/directory", &["trunk/files", "trunk/folder"]),
     io(
         "trunk/pinning",
         &[
@@ -289,7 +290,6 @@ pub const TABLE: &[Row] = &[
             "trunk/files",
         ],
     ),
-    io("trunk/directory", &["trunk/files", "trunk/folder"]),
     io(
         "trunk/syncing",
         &[

@@ -118,7 +118,7 @@ impl Copier<'_> {
         Ok(())
     }
 
-    /// Copies the segments, and then the packs, which are written before the segments refer to them.
+    /// Copies the segments, then the packs, which are written before the segments refer to them.
     fn journal(&mut self, name: &str, children: &[String]) -> Result<(), Failure> {
         let folder = self.from.join(name);
         let before = segments::packs(&folder).map_err(|it| self.failure(name, it))?;

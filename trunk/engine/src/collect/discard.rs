@@ -34,7 +34,7 @@ impl ScanPoint {
         Self { heads: replica.held_heads(), control: replica.control().head() }
     }
 
-    /// Those of `sets` that no later event refers to. There are none if such an event is unreadable,
+    /// Those of `sets` that no later event refers to. There are none if an event is unreadable,
     /// or if the control log has changed, which can cancel releases.
     ///
     /// # Errors
