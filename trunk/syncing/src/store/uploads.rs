@@ -77,6 +77,9 @@ impl Uploads {
     fn write_large(&mut self, size: u64, contents: &mut dyn Read) -> Result<BlobRef, StoreError> {
         let mut sealing = self.sealer()?.begin_as(PinSet::files);
         let written = self.fill(&mut sealing, size, contents);
+        if written.is_err() {
+            sealing.abandon();
+        }
         // After a failure of the store, finishing returns the cause.
         if !sealing.has_failed() {
             written?;

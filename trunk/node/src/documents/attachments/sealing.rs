@@ -4,7 +4,7 @@ use super::Leftovers;
 use crate::identity::Identity;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid, Link, tree};
-use rhizome_replica::{Outcome, PinSet};
+use rhizome_replica::{Command, Discard, Outcome, PinSet, block_location};
 use rhizome_schema::BlobRef;
 use rhizome_seal::{EpochSecret, seal_block};
 use std::sync::Arc;
@@ -89,6 +89,8 @@ struct Shelf {
     blocks: Vec<Block>,
     bytes: usize,
     failed: Option<ApiError>,
+    /// The durable blocks that were not stored before.
+    added: Vec<Cid>,
     /// Protect the durable blocks that an evictable set also lists.
     leases: Vec<crate::file_cache::Lease>,
 }
@@ -118,8 +120,11 @@ impl Sealing {
     fn keep(&mut self) {
         self.shelf.bytes = 0;
         let blocks = std::mem::take(&mut self.shelf.blocks);
-        let cids = Vec::from_iter(blocks.iter().map(|block| block.cid));
+        let mut cids = Vec::from_iter(blocks.iter().map(|block| block.cid));
         self.shelf.leases.push(self.sealer.identity.file_cache.lease(&cids));
+        let index = self.sealer.identity.handle.index();
+        cids.retain(|cid| matches!(block_location(index, cid), Ok(None)));
+        self.shelf.added.extend(&cids);
         if let Some(leftovers) = &self.sealer.leftovers {
             leftovers.add_blocks(cids.into_iter());
         }
@@ -161,6 +166,21 @@ impl Sealing {
         }
     }
 
+    /// Deletes the blocks that were stored for a set that will not be pinned. After a failure they
+    /// stay until the next prune.
+    pub fn abandon(&mut self) {
+        let (handle, blocks) =
+            (&self.sealer.identity.handle, std::mem::take(&mut self.shelf.added));
+        if blocks.is_empty() {
+            return;
+        }
+        let _reserve = handle.store().borrow_reserve();
+        let discard = Command::Discard(Box::new(Discard { sets: Vec::new(), blocks }));
+        if let Err(error) = self.sealer.runtime.block_on(handle.command(discard)) {
+            tracing::debug!(%error, "cannot delete an abandoned upload");
+        }
+    }
+
     /// Leaves the current file out of the set.
     pub fn discard_file(&mut self) {
         let Shelf { cids, blocks, bytes, .. } = &mut self.shelf;
@@ -192,5 +212,36 @@ impl Sealing {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Node, PodOptions};
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_abandoned_set_deletes_only_the_blocks_that_it_added() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = PodOptions { dir: dir.path().to_owned(), ..PodOptions::default() };
+        let node = Node::start(options, |_, _| ()).await.unwrap();
+        let identity = node.create_identity("ana", "laptop", rhizome_identity::DeviceKind::Laptop);
+        tokio::task::block_in_place(|| {
+            let sealer = Sealer::new(identity.unwrap(), runtime::Handle::current()).unwrap();
+            let [_, mut second] = [1, 2].map(|files| {
+                let mut sealing = sealer.begin();
+                for byte in 0..files {
+                    sealing.push(&[byte]);
+                    sealing.end_file("", None);
+                }
+                sealing.keep();
+                sealing
+            });
+            second.abandon();
+            let index = sealer.identity.handle.index();
+            let stored = second.shelf.cids.iter().map(|cid| block_location(index, cid).unwrap());
+            assert_eq!(Vec::from_iter(stored.map(|it| it.is_some())), [true, false]);
+        });
+        node.stop().await;
     }
 }
