@@ -8,17 +8,20 @@
 //! - `fetch`: reading blocks that may be on a peer
 //! - `placement`: which devices have a file's contents
 //! - `evacuate`: fetching last copies before their holder is removed
+//! - `repairs`: supplying evicted blocks that are corrupt on a peer
 
 mod evacuate;
 mod fetch;
 mod lease;
 mod placement;
+pub(crate) mod repairs;
 mod settings;
 
 pub use evacuate::{evacuate, last_copies, removal_caution};
 pub use fetch::fetch_blocks;
 pub use lease::Lease;
 pub use placement::{Holders, Placement};
+pub use repairs::{corrupt_on_peers, offer_repairs};
 pub use settings::CacheSettings;
 
 use crate::{Identity, Node, api_error};
@@ -53,6 +56,7 @@ pub struct FileCache {
     limit: tokio::sync::Mutex<Option<u64>>,
     untrimmed_bytes: AtomicU64,
     losses: watch::Sender<u64>,
+    repairs: repairs::RepairRequests,
     /// The number of blocks that the last evacuation could not fetch.
     unfetched: AtomicU64,
     /// The cloud peer whose files the user was told would be downloaded before its removal.
@@ -101,6 +105,7 @@ impl FileCache {
 
     /// Counts the events after which contents may be lost: the start, a removal, a reform, and a
     /// change of the sets without a holder. Each counts once the peers have reported their sets.
+    /// A peer's request to repair a block that is not stored here counts at once.
     pub fn losses(&self) -> watch::Receiver<u64> {
         self.losses.subscribe()
     }

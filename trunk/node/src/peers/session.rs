@@ -377,6 +377,13 @@ pub async fn takes(
     device: DeviceId,
     (message, bytes): (&Message, usize),
 ) -> bool {
+    if let Message::Damaged { parts } = message
+        && !identity.hosted
+        && !parts.is_empty()
+        && is_live(identity, device).await
+    {
+        crate::file_cache::repairs::note_request(identity, device, parts);
+    }
     let has_cache = identity.hosted && matches!(message, Message::Declined { .. });
     if has_cache && is_live(identity, device).await {
         crate::collection::sole_copies::note_cache(identity, &device);

@@ -10,6 +10,7 @@ use rhizome_files::{Digest, FolderId, Version, VersionId};
 use rhizome_folder::{Disk, Source};
 use rhizome_handlers::files::{Stored, Versions};
 use rhizome_node::Identity;
+use rhizome_node::file_cache::{corrupt_on_peers, offer_repairs};
 use rhizome_node::identity::pins::kept_of;
 use rhizome_replica::PinSet;
 use rhizome_seal::{EpochSecret, SealedBlock, seal_block, seal_block_uncompressed};
@@ -76,6 +77,7 @@ impl Recovery {
             files.extend(current.and_then(|it| Some((it.id, it.content?.link))));
         })?;
         let kept = kept_of(self.replica.handle.index(), files.iter().map(|(_, root)| *root))?;
+        let kept = &kept - &corrupt_on_peers(&self.replica)?;
         self.pending = files.iter().filter(|it| !kept.contains(&it.1)).map(|it| it.0).collect();
         self.had_losses = !self.pending.is_empty();
         Ok(())
@@ -114,6 +116,9 @@ impl Recovery {
         }
         self.replica.file_cache().note_stored(bytes);
         self.pending = pending;
+        if self.pending.is_empty() {
+            offer_repairs(&self.replica);
+        }
         Ok(!self.pending.is_empty())
     }
 

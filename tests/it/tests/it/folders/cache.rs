@@ -160,6 +160,23 @@ async fn files_return_from_the_directory_after_the_host_is_rolled_back_or_lost()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_corrupt_pack_on_the_host_is_repaired_from_the_synced_directory() {
+    let world = World::new();
+    let (laptop, cloud) = hosted(&world).await;
+    let large = noise(5, 1_500_000);
+    laptop.files.write("large", &large);
+    laptop.add(&[]);
+    evicts_all(&laptop).await;
+    folder::corrupt_largest_block(&cloud);
+    assert!(cloud.repair().await.damage.iter().any(|it| !it.repaired));
+    // The laptop keeps the block until the host has fetched it.
+    laptop.eventually(&["cache"], |it| it["cached_bytes"] != 0).await;
+    evicts_all(&laptop).await;
+    laptop.folder(&["pause", FOLDER]);
+    assert_restores(&world, &laptop, "large", &large).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn members_of_a_hosted_space_fetch_its_files_on_demand() {
     let world = World::new();
     let ((ana, mut cloud), ben) =

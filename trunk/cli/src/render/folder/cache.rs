@@ -36,7 +36,7 @@ pub(super) fn remote_files(remote: &RemoteFiles) -> Vec<String> {
     }
     if remote.unavailable > 0 {
         let versions = counted(remote.unavailable, "version is", "versions are");
-        lines.push(format!("{versions} on no known device; try: rhizome backup restore FILE"));
+        lines.push(format!("{versions} on no known device; restore a backup into a new --dir"));
     }
     lines
 }
