@@ -49,7 +49,7 @@ pub(crate) fn run(world: &mut World, acts: u64) {
 
 impl Run<'_> {
     fn set_up(&mut self) {
-        use DeviceKind::{CloudPeer, HomeServer, Laptop, Phone};
+        use DeviceKind::{CloudPeer, Desktop, HomeServer, Laptop, Phone};
         let third = self.world.dice.pick(&[Phone, Phone, HomeServer]);
         let third = third.filter(|_| self.world.dice.chance(30));
         for kind in [CloudPeer, Laptop].into_iter().chain(third) {
@@ -57,7 +57,8 @@ impl Run<'_> {
             self.world.counts.links += 1;
         }
         heal(self.world);
-        self.host_votes &= third != Some(HomeServer);
+        // These would vote together with the host, and the Raft model cannot roll back a voter.
+        self.host_votes &= third != Some(HomeServer) && self.world.devices[0].kind != Desktop;
         if self.host_votes {
             story::plan_voters(self.world);
             heal(self.world);
