@@ -6,6 +6,7 @@ use crate::{Access, JournalStart, Manifest, PinPurpose, ReplicaKeys, Result, row
 use rhizome_block::{Cid, Gather};
 use rhizome_identity::DeviceId;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
 
 /// Why this device cannot sign a release now.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
@@ -98,6 +99,16 @@ pub(crate) fn exclusive_blocks(
             blocks.remove(cid);
         }
     }
+    // A cached block of a listed set may be the last copy. Only an eviction checks for that.
+    access.index.scan_prefix(&[rows::space::LISTED], &mut |key, row| {
+        let is_deleted = Cid::from_bytes(&key[1..]).is_ok_and(|set| sets.contains_key(&set));
+        if let Some(set) = Manifest::of_row(row).filter(|it| it.is_file_set() && !is_deleted) {
+            for cid in &set.blocks {
+                blocks.remove(cid);
+            }
+        }
+        ControlFlow::Continue(())
+    })?;
     Ok(Some(blocks))
 }
 
