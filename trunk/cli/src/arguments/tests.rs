@@ -124,6 +124,7 @@ fn secrets_are_never_flags() {
             "verify kit",
             "verify words_file",
             "restore words_file",
+            "history words_file",
             "restore words_file",
             "test words_file",
             "restore words_file",

@@ -77,11 +77,11 @@ async fn beside_another_identity(bad: &Path, whole: &Path, words: &Secret) {
 pub fn damage_block(pod: &TestPod, block: &[u8]) {
     let identity = std::fs::read_dir(pod.dir.path().join("identities")).unwrap();
     let folder = identity.map(|one| one.unwrap().path()).find(|one| one.is_dir()).unwrap();
-    let segment = folder.join("store/segments/00000001.car");
-    let mut bytes = std::fs::read(&segment).unwrap();
+    let pack = folder.join("store/segments/1000000001.pack");
+    let mut bytes = std::fs::read(&pack).unwrap();
     let at = bytes.windows(block.len()).position(|one| one == block).unwrap();
     bytes[at] ^= 1;
-    std::fs::write(segment, bytes).unwrap();
+    std::fs::write(pack, bytes).unwrap();
 }
 
 /// The raw blocks from the checkpoint's first one on.
