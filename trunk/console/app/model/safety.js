@@ -95,7 +95,7 @@ function assessCopies(status) {
     return waiting('Copy not seen', `${copies[0].name} has not been seen for over a week.`);
   }
   const places = count(durability.full_copies, 'other place');
-  const detail = status.devices.some((device) => device.this && device.attachments_behind > 0)
+  const detail = status.devices.some((device) => device.this && (device.attachments_behind ?? 0) > 0)
     ? `Everything is in ${places}. This device downloads some files when it needs them.`
     : `Everything is on this device and in ${places}.`;
   return { tone: 'good', label: 'All changes confirmed', title: 'Your data is safe', detail };
