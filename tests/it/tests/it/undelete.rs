@@ -87,7 +87,12 @@ async fn automatic_pruning_keeps_thirty_days_despite_a_clock_jump() {
     }
     let local = "data undelete --since 1h --dry-run --no-fetch";
     prints(&laptop, local, 0, &[&format!("Would restore {} documents.", notes + 1)]);
-    on_day(31).await;
+    // The prune needs the host, which reconnects after old checkpoints are deleted.
+    let pruned = async || {
+        on_day(31).await;
+        folder::store_files(&laptop, "compacted").pop().ok_or("no compaction".to_owned())
+    };
+    until("the history is pruned on day 31", PATIENCE, pruned).await;
     prints(&laptop, local, 9, &["Would restore 1 document.", "cannot restore notes/0"]);
     assert_eq!(run(&laptop, "data history diary/today")["entries"].as_array().unwrap().len(), 31);
 
