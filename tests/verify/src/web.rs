@@ -74,6 +74,8 @@ fn build(root: &Path, options: Options) -> Outcome {
         Some(Toolchain::FromSources) => from_sources(&build),
         None => return Outcome::Skipped { why: "no wasm toolchain".to_owned() },
     };
+    // An incremental build would not be the module that is shipped and measured.
+    let step = step.set("CARGO_INCREMENTAL", "0");
     // Below the tests that run meanwhile, but above other background checks: `js` waits for this.
     step.nice(10).run(root, options.long)
 }
