@@ -1,6 +1,6 @@
 //! `snapshot verify` reads a checkpoint again, here and at whoever holds it.
 
-use crate::support::folder::{ends_of_sections, segment};
+use crate::support::folder::corrupt_largest_block;
 use crate::support::{PATIENCE, World, add_peer, household, lone_laptop, random, until};
 use data_encoding::BASE64;
 use rhizome_api::snapshot::VerifyRequest;
@@ -30,12 +30,7 @@ async fn a_damaged_block_of_a_checkpoint_is_named_and_the_log_says_whose_it_is()
     laptop.commit("notes/one", json!({ "text": BASE64.encode(&random::<5_000>()) })).await;
     laptop.ask::<SnapshotCreate>(&Empty {}).await;
     laptop.stop().await;
-    // The note is in two long blocks: in its event, and behind that in the checkpoint.
-    let mut bytes = std::fs::read(segment(&laptop)).unwrap();
-    let ends = ends_of_sections(&bytes);
-    let long = ends.windows(2).rfind(|section| section[1] - section[0] > 5_000).unwrap();
-    bytes[long[1] - 1] ^= 1;
-    std::fs::write(segment(&laptop), bytes).unwrap();
+    corrupt_largest_block(&laptop);
 
     laptop.start().await;
     let found = laptop.ask::<SnapshotVerify>(&VerifyRequest::default()).await;
