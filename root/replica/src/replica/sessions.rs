@@ -153,6 +153,15 @@ impl Replica {
             self.logs.note_forgotten(&heads, None);
         }
         self.peers.request_unsourced(&self.logs, device, &heads, io.effects);
+        for (log, after) in heads.iter().copied() {
+            // The session skipped this log, and the peer got its pruned events from another device.
+            let floor = self.logs.floor(&log);
+            let was_behind =
+                self.peers.get(&device).is_some_and(|it| it.session.theirs(&log) < floor);
+            if was_behind && after >= floor {
+                self.session_step(io, device, SessionInput::Wanted { log, after })?;
+            }
+        }
         self.session_step(io, device, SessionInput::TheirsMoved(heads))
     }
 
