@@ -1,8 +1,8 @@
 //! Measures the file cache and chooses what to evict, oldest first. It reads only the index.
 
 use super::{CacheChange, file_set, listed_file_sets};
-use crate::rows::{self, BlockRow, space};
-use crate::{Manifest, Result};
+use crate::rows::space;
+use crate::{Manifest, Result, visit_blocks};
 use rhizome_block::Cid;
 use rhizome_identity::DeviceId;
 use rhizome_log::{BlockLocation, Index, scan_prefix};
@@ -125,19 +125,11 @@ impl CacheView {
 
 impl Survey {
     fn of_blocks(index: &dyn Index) -> Result<Self> {
-        let (mut blocks, mut failure) = (BTreeMap::new(), None);
-        scan_prefix(index, &[space::BLOCK], false, &mut |key, row| {
-            match rows::parse::<BlockRow>(row) {
-                Ok(BlockRow { location, .. }) => {
-                    let block = CachedBlock { location, references: 0, is_spared: false };
-                    blocks.extend(Cid::from_bytes(&key[1..]).ok().map(|cid| (cid, block)));
-                }
-                Err(error) => failure = Some(error),
-            }
-            ControlFlow::Continue(())
+        let mut blocks = BTreeMap::new();
+        visit_blocks(index, &mut |cid, location| {
+            blocks.insert(cid, CachedBlock { location, references: 0, is_spared: false });
         })?;
-        let survey = Self { blocks, sets: Vec::new(), used_bytes: 0 };
-        failure.map_or(Ok(survey), |error| Err(error.into()))
+        Ok(Self { blocks, sets: Vec::new(), used_bytes: 0 })
     }
 
     fn add(&mut self, cid: Cid, manifest: Manifest, is_held: bool, policy: &CachePolicy) {
