@@ -80,11 +80,8 @@ impl LiveBackup {
         scratch: &Path,
     ) -> Result<Self, ApiError> {
         let mut spool = block_in_place(|| Spool::create(scratch));
-        let mut sink = |block: Block| -> Result<(), ApiError> {
-            spool.add(block);
-            Ok(())
-        };
-        let (base, checkpoint, _) = snapshot::detached::cut_into(identity, &mut sink).await?;
+        let mut sink = |block: Block| spool.add(block);
+        let (base, checkpoint) = snapshot::detached::cut_into(identity, &mut sink).await?;
         let backup = Self::new(identity, checkpoint, &base, runs, listing).await?;
         Ok(Self { spool: Arc::new(spool), ..backup })
     }

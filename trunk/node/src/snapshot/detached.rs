@@ -11,25 +11,24 @@ use rhizome_replica::{Base, Manifest};
 use std::sync::Arc;
 use tokio::task::block_in_place;
 
-/// Streams the blocks to `sink`, which may block. Returns the base, the manifest's CID, and the
-/// CIDs of all blocks with the manifest last. After a retry, `sink` has also received repeated or
-/// unlisted blocks. The same state gives the same blocks, so an idle pin uploads nothing.
+/// Streams the blocks to `sink`, which may block. Returns the base and the manifest's CID. After a
+/// retry, `sink` has also received repeated or unlisted blocks. The same state gives the same
+/// blocks, so an idle pin uploads nothing.
 ///
 /// # Errors
 ///
-/// Fails if confirmed events have not arrived yet, this device has no keys, or `sink` fails.
+/// Fails if confirmed events have not arrived yet, or this device has no keys.
 pub async fn cut_into(
     identity: &Identity,
-    sink: &mut (dyn FnMut(Block) -> Result<(), ApiError> + Send),
-) -> Result<(Base, Cid, Vec<Cid>), ApiError> {
-    let mut emit =
-        |blocks: Vec<Block>| block_in_place(|| blocks.into_iter().try_for_each(&mut *sink));
+    sink: &mut (dyn FnMut(Block) + Send),
+) -> Result<(Base, Cid), ApiError> {
+    let mut emit = |blocks: Vec<Block>| block_in_place(|| blocks.into_iter().for_each(&mut *sink));
     let name = if identity.is_space() { String::new() } else { identity.home.meta()?.name };
     let mut attempts = Attempts::new(Arc::default());
     let ending = loop {
         let mut pieces = attempts.next_source(identity).await?.pieces(name.clone(), 0);
         while let Some(piece) = pieces.next_piece().await {
-            emit(piece)?;
+            emit(piece);
         }
         if let Some(ending) = pieces.finish().await? {
             break ending;
@@ -38,15 +37,14 @@ pub async fn cut_into(
     // A synthetic nonce. The plaintext contains the trees' keys, so its hash reveals nothing.
     let hash = Cid::of(Codec::Raw, &ending.checkpoint.to_bytes());
     let nonce = *hash.digest().first_chunk().expect("a digest is longer than a nonce");
-    let (base, mut cids) = (ending.checkpoint.base.clone(), ending.cids.clone());
+    let base = ending.checkpoint.base.clone();
     let set = pin_set(identity, ending, nonce).await?;
-    emit(set.blocks)?;
+    emit(set.blocks);
     let mut manifest = Manifest::new(set.purpose, base.seen, set.cids, set.root);
     let mut blocks = manifest.split_if_large();
     let manifest = manifest.sign(&identity.home.keys()?.device.signing);
     let cid = manifest.cid;
     blocks.push(manifest);
-    cids.extend(blocks.iter().map(|block| block.cid));
-    emit(blocks)?;
-    Ok((base, cid, cids))
+    emit(blocks);
+    Ok((base, cid))
 }
