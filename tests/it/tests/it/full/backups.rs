@@ -1,9 +1,11 @@
 //! A pod without any free space is backed up to another disk.
 
 use super::{DISK_MIB, all_there, on_small_disk, write};
+use crate::folders::cache::{evicts_all, noise};
+use crate::folders::harness::Device;
 use crate::spaces::backups::{path, words};
 use crate::spaces::{empty, reads, run};
-use crate::support::{World, binary};
+use crate::support::{World, add_peer, binary};
 use tokio::task::block_in_place;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -44,4 +46,25 @@ async fn files_schedules_and_pins_need_no_space_on_the_pods_disk() {
     disk.free();
     says("pin sync", "up to date");
     assert!(disk.outside().join("laptop/pins.json").exists());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn evicted_files_are_omitted_while_the_disk_takes_documents_but_no_file_contents() {
+    let world = World::new();
+    let Some((disk, laptop)) = on_small_disk(&world, 256).await else { return };
+    let (laptop, mut cloud) = (Device::new(&world, laptop), world.host("cloud").await);
+    cloud.start().await;
+    add_peer(&laptop, &cloud).await;
+    laptop.ordered_by(&["cloud"]).await;
+    laptop.folder(&["cache", "0"]);
+    laptop.files.write("photo", noise(1, 5_000));
+    laptop.add(&[]);
+    evicts_all(&laptop).await;
+
+    // File contents stop at 24 MiB of free space, and other writes at 16 MiB.
+    disk.fill(22 << 20);
+    let partial = laptop.attempt(&["backup", "create", &path(&world, "partial.car")]).unwrap_err();
+    assert_eq!(partial["exit"], 9, "{partial}");
+    disk.free();
+    laptop.attempt(&["backup", "create", &path(&world, "whole.car")]).unwrap();
 }
