@@ -19,10 +19,15 @@ export class Fairness {
   /** The same answer: at once, or after a turn. */
   behind(answer) {
     if (!later) return answer;
-    const { since, turn, timer } = (this.#busy ??= this.#begin());
-    if (performance.now() - since < BUSY_MS_MAX) return answer;
+    const { isDue, turn, timer } = (this.#busy ??= this.#begin());
+    if (!isDue) return answer;
     timer.ref?.();
     return Promise.all([answer, turn]).then(([text]) => text);
+  }
+
+  /** Checks the time, only between groups: delaying part of one would split the next disk sync. */
+  endGroup() {
+    if (this.#busy) this.#busy.isDue = performance.now() - this.#busy.since >= BUSY_MS_MAX;
   }
 
   #begin() {
@@ -30,6 +35,6 @@ export class Fairness {
     const turn = new Promise((resolve) => (timer = later(() => resolve((this.#busy = undefined)))));
     // It keeps no program from ending, unless somebody waits for it.
     timer.unref?.();
-    return { since: performance.now(), turn, timer };
+    return { since: performance.now(), isDue: false, turn, timer };
   }
 }

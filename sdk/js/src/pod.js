@@ -148,6 +148,7 @@ export class Pod {
     const placed = tickets.map((ticket) => ticket && this.#await(Number(ticket), refused));
     this.#changed();
     this.#idle();
+    this.fairness?.endGroup();
     return answers.map((answer, at) => placed[at] ?? refused.then((refusal) => refusal ?? answer));
   }
 

@@ -246,8 +246,14 @@ test('writes that do not wait for each other share one wait for the disk', async
   t.after(() => pod.close());
   const db = new Rhizome(pod).connect('org.example.test');
   const sync = t.mock.method(disk, 'sync');
+  // Each request takes a millisecond, so the event loop's turn falls due in the middle of a group.
+  let now = performance.now();
+  t.mock.method(performance, 'now', () => now);
   const writer = async (_, who) => {
-    for (let n = 0; n < 5; n += 1) await db.doc(`notes/${who}`).set({ n });
+    for (let n = 0; n < 5; n += 1) {
+      now += 1;
+      await db.doc(`notes/${who}`).set({ n });
+    }
   };
   await Promise.all(Array.from({ length: 64 }, writer));
   assert.equal(sync.mock.callCount(), 5);
