@@ -2,7 +2,8 @@
 
 use super::harness::{Device, Dir, FOLDER, converge, pair, single};
 use crate::spaces::{eventually, refused, run};
-use crate::support::{Node, World, add_peer, folder};
+use crate::support::{Node, World, add_peer, folder, link};
+use rhizome_api::DeviceKind;
 use serde_json::{Value as Json, json};
 
 /// Incompressible bytes.
@@ -157,6 +158,27 @@ async fn files_return_from_the_directory_after_the_host_is_rolled_back_or_lost()
     assert_restores(&world, &laptop, "large", &large).await;
     assert_restores(&world, &laptop, "small", b"second").await;
     assert_eq!(laptop.versions().await.len(), 3);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn evicted_files_follow_a_linked_pod_once_their_host_is_back() {
+    let world = World::new();
+    let ((mut laptop, mut cloud), desk) =
+        tokio::join!(hosted(&world), crate::spaces::person(&world, "desk"));
+    let (desk, archived) = (Device::new(&world, desk), noise(6, 300_000));
+    laptop.files.write("scan", &archived);
+    laptop.add(&[]);
+    evicts_all(&laptop).await;
+    laptop.folder(&["pause", FOLDER]);
+    laptop.files.remove("scan");
+    cloud.stop().await;
+    assert!(link(&desk, &laptop, DeviceKind::Laptop).await.adopted > 0);
+
+    // A restart retries at once, instead of after a minute.
+    laptop.stop().await;
+    cloud.start().await;
+    laptop.start().await;
+    assert_restores(&world, &desk, "scan", &archived).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
