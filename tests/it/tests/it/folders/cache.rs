@@ -2,7 +2,7 @@
 
 use super::harness::{Device, Dir, FOLDER, converge, pair, single};
 use crate::spaces::{eventually, refused, run};
-use crate::support::{Node, World, add_peer, folder, link};
+use crate::support::{Node, PATIENCE, World, add_peer, folder, link, until};
 use rhizome_api::DeviceKind;
 use serde_json::{Value as Json, json};
 
@@ -173,6 +173,11 @@ async fn evicted_files_follow_a_linked_pod_once_their_host_is_back() {
     laptop.files.remove("scan");
     cloud.stop().await;
     assert!(link(&desk, &laptop, DeviceKind::Laptop).await.adopted > 0);
+    let has_tried = async || {
+        let log = std::fs::read_to_string(world.dir().join("laptop.log")).unwrap();
+        if log.contains("unavailable attachment") { Ok(()) } else { Err(log) }
+    };
+    until("the first attempt to copy the file", PATIENCE, has_tried).await;
 
     // A restart retries at once, instead of after a minute.
     laptop.stop().await;
