@@ -202,8 +202,11 @@ impl Disk for ObjectDisk {
         self.cache.list()
     }
 
+    /// Commits at once. The store does not sync after deleting obsolete files, which would stay in
+    /// the bucket until its next write.
     fn remove(&self, name: &str) -> io::Result<()> {
-        self.change(Operation::Remove(name.to_owned()), &|| self.cache.remove(name))
+        self.change(Operation::Remove(name.to_owned()), &|| self.cache.remove(name))?;
+        self.sync_dir()
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {

@@ -55,6 +55,17 @@ fn records_keep_the_contract() {
 }
 
 #[test]
+fn a_removal_frees_the_bucket_without_a_later_write() {
+    let bucket = bucket();
+    let disk = take_over(&bucket);
+    write(&*disk, &vec![1; 300_000]).unwrap();
+    assert_eq!(bucket.list("v/packs").unwrap().len(), 1);
+    disk.remove("a").unwrap();
+    disk.volume().pack().unwrap();
+    assert_eq!(bucket.list("v/packs").unwrap().len(), 0);
+}
+
+#[test]
 fn an_object_decrypts_only_unchanged_with_its_secret_and_key() {
     let stored = envelope::encrypt(&SECRET, "a", b"text");
     assert_eq!(envelope::decrypt(&SECRET, "a", &stored).unwrap(), b"text");
@@ -78,7 +89,10 @@ fn a_new_owner_sees_exactly_the_synced_state_after_random_operations() {
             let [name, other] = [1, 2].map(|at| format!("file{}", dice[at] % 3));
             match (dice[0] % 16, disk.len(&name)) {
                 (_, Err(_)) => disk.create(&name).unwrap(),
-                (0, _) => disk.remove(&name).unwrap(),
+                (0, _) => {
+                    disk.remove(&name).unwrap();
+                    synced = contents(&*disk);
+                }
                 (1, _) if name != other => disk.rename(&name, &other).unwrap(),
                 (2, Ok(len)) => disk.truncate(&name, len * u64::from(dice[3]) / 255).unwrap(),
                 (3, _) => disk.append(&name, &dice.repeat(9_000)).unwrap(),
