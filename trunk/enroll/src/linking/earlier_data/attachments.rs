@@ -25,7 +25,10 @@ pub async fn bring(earlier: &Identity, to: &Identity) -> Result<(), ApiError> {
     let (mut offline, mut lacks_files) = (offline_host(earlier).await?, false);
     for (key @ (_, is_file_set), set) in sets(earlier).await? {
         if !here.contains_key(&key) && !keep(earlier, to, set).await? && is_file_set {
-            (offline, lacks_files) = (offline.or(offline_host(earlier).await?), true);
+            lacks_files = true;
+            if offline.is_none() {
+                offline = offline_host(earlier).await?;
+            }
         }
     }
     let Some(host) = offline.filter(|_| lacks_files) else { return Ok(()) };
