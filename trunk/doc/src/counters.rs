@@ -26,6 +26,8 @@ const DESCENDANTS: u8 = 3;
 const TOMBSTONES: u8 = 4;
 /// One row for each record with conflicts.
 const CONFLICTED: u8 = 5;
+/// The rows of [`crate::search`].
+pub(crate) const SEARCH: u8 = 6;
 
 /// Bytes of views that [`recount`] reads between two writes, which bounds its memory.
 const RECOUNT_BYTES: usize = 2 << 20;

@@ -14,6 +14,7 @@
 //!   `rewrite`, `compact`
 //! - Queries: `query` and its `condition`, `filter` and `scope`; `plan` and `run_query` answer it,
 //!   `aggregate` counts; `field_index`, its `index_maintenance` and `index_damage`; `listen`
+//! - Ranked full-text search: [`search`]
 //! - What lies in the index: `keys`, `record` (a document), `event_rows`; `state` is the whole of
 //!   it, `change` is what readers see, `counters` replace scans
 
@@ -53,6 +54,7 @@ mod rewrite;
 mod rules;
 mod run_query;
 mod scope;
+pub mod search;
 mod shared;
 mod stamp;
 mod state;

@@ -44,7 +44,7 @@ pub use name::{
 pub use outcome::{OutcomeError, check_outcome, write_conflict};
 pub use plain_batch::plain_batch;
 pub use refused::{Left, Refused, refused};
-pub use search::search;
+pub use search::{search, search_limit};
 pub use select::{aggregates_of, field_of, query_of, target_of};
 pub use shared::Edited;
 pub use summary::batch_summary;

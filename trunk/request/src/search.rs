@@ -1,15 +1,14 @@
 //! Finding words in the texts of documents, whatever their case and accents.
 //!
-//! Every document is read: there is no index of words. Texts that lie beside their document,
+//! This is the unranked scan: it reads every document. Texts that lie beside their document,
 //! because it has no room for them, are not looked at.
 
 use crate::walk::Walk;
 use rhizome_api::data::{Found, SearchAnswer, SearchRequest};
 use rhizome_api::{ApiError, Problem};
+use rhizome_doc::search::{Content, fold, fold_char};
 use rhizome_log::Index;
 use rhizome_schema::{Fields, Value};
-use std::ops::RangeInclusive;
-use unicode_normalization::char::decompose_compatible;
 
 /// Documents shown, if nobody says how many.
 const SHOWN_DEFAULT: u64 = 20;
@@ -21,21 +20,18 @@ const SHOWN_MAX: u64 = 1_000;
 const BEFORE: usize = 24;
 const AFTER: usize = 72;
 
-/// Fields by which people know a document, the first that it has.
-const TITLES: [&str; 3] = ["title", "name", "subject"];
-
 /// Finds documents of these apps that hold all words.
 pub fn search(
     index: &dyn Index,
     apps: &[String],
     request: &SearchRequest,
 ) -> Result<SearchAnswer, ApiError> {
-    let words: Vec<String> = request.words.split_whitespace().map(plain).collect();
+    let words: Vec<String> = request.words.split_whitespace().map(fold).collect();
     if words.iter().all(String::is_empty) || request.limit == Some(0) {
         let message = "a search needs at least one word and a limit of at least 1";
         return Err(ApiError::new(Problem::INVALID, message));
     }
-    let limit = request.limit.unwrap_or(SHOWN_DEFAULT).min(SHOWN_MAX);
+    let limit = search_limit(request.limit);
     let collection = request.collection.as_deref().map(crate::collection).transpose()?;
     let mut answer = SearchAnswer::default();
     for app in apps {
@@ -44,7 +40,8 @@ pub fn search(
             let Some(excerpt) = fields.and_then(|fields| find(fields, &words)) else { return true };
             answer.found += 1;
             if answer.found <= limit {
-                let title = fields.and_then(title).map(str::to_owned);
+                let title =
+                    fields.map(|it| Content::of(it).title.to_owned()).filter(|it| !it.is_empty());
                 let (app, path) = (app.clone(), path.as_str().to_owned());
                 answer.documents.push(Found { app, path, title, excerpt });
             }
@@ -54,11 +51,10 @@ pub fn search(
     Ok(answer)
 }
 
-fn title(fields: &Fields) -> Option<&str> {
-    TITLES.iter().find_map(|name| match fields.get(*name) {
-        Some(Value::Text(text)) if !text.is_empty() => Some(text.as_str()),
-        _ => None,
-    })
+/// The number of results to return for a requested limit.
+#[must_use]
+pub fn search_limit(requested: Option<u64>) -> u64 {
+    requested.unwrap_or(SHOWN_DEFAULT).min(SHOWN_MAX)
 }
 
 /// What stands around the first of the words, if every one of them is in some text.
@@ -66,7 +62,7 @@ fn find(fields: &Fields, words: &[String]) -> Option<String> {
     let mut missing: Vec<&String> = words.iter().collect();
     let mut first = None;
     let mut look = |text: &str| {
-        let looked_at = plain(text);
+        let looked_at = fold(text);
         missing.retain(|word| !looked_at.contains(*word));
         if first.is_none() {
             first = words.iter().find_map(|word| Some(excerpt(text, looked_at.find(word)?)));
@@ -85,41 +81,11 @@ fn each_text(value: &Value, look: &mut impl FnMut(&str)) {
     }
 }
 
-/// Accents of Latin, Greek and Cyrillic. Marks of other scripts are letters to those who read them.
-const ACCENTS: RangeInclusive<char> = '\u{300}'..='\u{36f}';
-
-/// A text as it is compared: small letters without accents.
-fn plain(text: &str) -> String {
-    if text.is_ascii() {
-        return text.to_ascii_lowercase();
-    }
-    let mut out = String::with_capacity(text.len());
-    text.chars().for_each(|letter| add_plain(letter, &mut out));
-    out
-}
-
-fn add_plain(letter: char, out: &mut String) {
-    decompose_compatible(letter, |part| {
-        if !ACCENTS.contains(&part) {
-            part.to_lowercase().for_each(|small| match small {
-                // Their capitals are those of other letters.
-                'ß' => out.push_str("ss"),
-                'ς' => out.push('σ'),
-                // Unicode does not take a stroke for an accent.
-                'ł' => out.push('l'),
-                'ø' => out.push('o'),
-                'đ' => out.push('d'),
-                small => out.push(small),
-            });
-        }
-    });
-}
-
-/// A line of `text` around what stands at this byte of its [`plain`] form.
+/// A line of `text` around what stands at this byte of its [`fold`] form.
 fn excerpt(text: &str, at: usize) -> String {
     let mut passed = String::new();
     let reached = |letter: &char| {
-        add_plain(*letter, &mut passed);
+        fold_char(*letter, &mut passed);
         passed.len() <= at
     };
     let hit = text.chars().take_while(reached).count();
@@ -140,7 +106,7 @@ mod tests {
             ("body".to_owned(), Value::Text(text.to_owned())),
             ("tags".to_owned(), Value::Array(vec![Value::Text("Küche".to_owned())])),
         ]);
-        find(&fields, &words.iter().map(|word| plain(word)).collect::<Vec<_>>())
+        find(&fields, &words.iter().map(|word| fold(word)).collect::<Vec<_>>())
     }
 
     #[test]

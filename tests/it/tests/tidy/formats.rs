@@ -123,6 +123,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("release.md", "root/replica/fixtures/release-v2.cbor"),
     ("release.md", "trunk/node/fixtures/expiry-v1.json"),
     ("run.md", "root/log/fixtures/run-v1.cbor"),
+    ("search.md", "trunk/doc/fixtures/search-v1.txt"),
     ("sealed-block.md", "root/seal/fixtures/sealed-block-v1.bin"),
     ("pack.md", "root/store/fixtures/pack-1.car"),
     ("store-folder.md", "root/store/fixtures/FORMAT-2"),

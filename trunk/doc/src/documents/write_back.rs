@@ -10,8 +10,8 @@ use crate::counters::Contribution;
 use crate::field_index::{self, FieldIndex};
 use crate::record::Record;
 use crate::scope::Scope;
-use crate::shared;
-use rhizome_schema::{DocPath, Fields};
+use crate::{search, shared};
+use rhizome_schema::{CollectionPath, DocPath, Fields};
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
 
@@ -20,6 +20,8 @@ use std::sync::Arc;
 pub(super) struct Cache {
     all: Vec<Cached>,
     places: FxHashMap<DocPath, usize>,
+    /// The last collection written, and whether it has a search index.
+    searched: Option<(CollectionPath, bool)>,
 }
 
 struct Cached {
@@ -106,7 +108,7 @@ impl Work<'_, '_> {
     }
 
     fn cached(&mut self, path: &DocPath) -> Result<&mut Cached, DocumentError> {
-        let Cache { all, places } = &mut self.cache;
+        let Cache { all, places, .. } = &mut self.cache;
         if let Some(place) = places.get(path) {
             return Ok(&mut all[*place]);
         }
@@ -147,7 +149,7 @@ impl Work<'_, '_> {
         }
     }
 
-    /// Moves the entries of a document in all indexes of fields.
+    /// Moves the entries of a document in all field indexes, and marks it for the search index.
     fn index(
         &mut self,
         path: &DocPath,
@@ -157,8 +159,23 @@ impl Work<'_, '_> {
         for scope in Scope::both(path) {
             let indexes = self.indexes_of(&scope)?;
             field_index::update(self.keys, self.overlay, (&scope, &indexes), path, old, new);
+            if let Scope::Collection(collection) = scope
+                && self.has_search_index(collection)?
+                && old != new
+            {
+                search::mark_dirty(self.keys, self.overlay, path);
+            }
         }
         Ok(())
+    }
+
+    fn has_search_index(&mut self, collection: CollectionPath) -> Result<bool, DocumentError> {
+        let is_indexed = match &self.cache.searched {
+            Some((last, is_indexed)) if *last == collection => *is_indexed,
+            _ => search::is_indexed(self.keys, self.overlay, &collection)?,
+        };
+        self.cache.searched = Some((collection, is_indexed));
+        Ok(is_indexed)
     }
 
     fn indexes_of(&mut self, scope: &Scope) -> Result<Arc<Vec<FieldIndex>>, DocumentError> {
