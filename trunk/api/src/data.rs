@@ -1,10 +1,12 @@
 //! Documents: reading, writing, finding, watching. Values are JSON in the loss-free form of
 //! `rhizome_schema::json`.
 
+pub(crate) mod scan;
 mod undelete;
 mod version;
 mod wait;
 
+pub use scan::{Found, SearchAnswer, SearchRequest};
 pub use undelete::{
     FetchHistoryAnswer, FetchHistoryEvent, TrashAnswer, TrashRequest, UndeleteAnswer,
     UndeleteEvent, UndeleteRequest,
@@ -178,46 +180,6 @@ pub struct Deleted {
     /// The fields of that version. Null if there is none since this device's base checkpoint.
     #[serde(default)]
     pub fields: Value,
-}
-
-/// Searches document text, ignoring case and accents.
-#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
-pub struct SearchRequest {
-    /// The app name. Defaults to all apps.
-    #[serde(default)]
-    pub app: Option<String>,
-    /// The collection. Defaults to all collections.
-    #[serde(default)]
-    pub collection: Option<String>,
-    /// Space-separated search terms. A document must contain each term, possibly within a longer
-    /// word.
-    pub words: String,
-    /// Maximum number of results. Default 20, maximum 1,000.
-    #[serde(default)]
-    pub limit: Option<u64>,
-}
-
-/// The matching documents.
-#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
-pub struct SearchAnswer {
-    /// The first matches, sorted by app and path.
-    pub documents: Vec<Found>,
-    /// Total number of matches.
-    pub found: u64,
-}
-
-/// A search result.
-#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
-pub struct Found {
-    /// Its app.
-    pub app: String,
-    /// The full path.
-    pub path: String,
-    /// The document's `title`, `name` or `subject` field.
-    #[serde(default)]
-    pub title: Option<String>,
-    /// A one-line excerpt around the first match.
-    pub excerpt: String,
 }
 
 /// Reads one document.

@@ -54,6 +54,7 @@ pub mod quarantine;
 pub mod recovery;
 pub mod reducer;
 pub mod schema;
+pub mod search;
 mod secret;
 pub mod select;
 #[cfg(test)]
@@ -68,6 +69,7 @@ pub mod text;
 pub mod touch;
 mod word;
 
+pub use data::scan::DataSearch;
 pub use data::{Durability, ReadLevel};
 pub use device::DeviceKind;
 pub use envelope::{Envelope, EnvelopeError, SCHEMA_PREFIX, SCHEMA_VERSION, schema_name};

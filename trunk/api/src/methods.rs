@@ -13,7 +13,6 @@ use crate::reducer::{
     ReducerEvent, ReducerListAnswer, ReducerRequest, ReducerState, ReducerVerified,
 };
 use crate::schema::{InstalledSchema, SchemaAddRequest, SchemaListAnswer};
-use crate::site;
 use crate::touch::PathsVisitor;
 use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
@@ -21,6 +20,7 @@ use crate::{
 };
 use crate::{binding, contact, net, presence, proposal, space};
 use crate::{files, folder, gateway, mirror};
+use crate::{search, site};
 
 /// Declares marker types, binds their shapes, and collects them for [`visit_methods`].
 macro_rules! methods {
@@ -339,8 +339,8 @@ methods! {
     DataQuery = "data.query": data::QueryRequest => data::QueryAnswer
         { apps: Paths, space: Bindable(StaleOnRequest), lens: Yes, console: Yes, audit: No };
     /// Searches document text.
-    DataSearch = "data.search": data::SearchRequest => data::SearchAnswer
-        { apps: No, space: Bindable(StaleByDefault), lens: Refused, console: Yes, audit: No };
+    DataSearchRanked = "data.search": search::SearchRequest => search::SearchAnswer
+        { apps: Paths, space: Bindable(StaleByDefault), lens: Refused, console: Yes, audit: No };
     /// Counts, sums and averages documents of a collection.
     DataAggregate = "data.aggregate": data::AggregateRequest => data::AggregateAnswer
         { apps: Paths, space: Bindable(Plain), lens: Yes, console: No, audit: No };

@@ -33,6 +33,7 @@ const SOURCES: &[(&str, &str)] = &[
     ("conflict", include_str!("conflict.rs")),
     ("data", include_str!("data.rs")),
     ("data", include_str!("data/wait.rs")),
+    ("search", include_str!("search.rs")),
     ("select", include_str!("select.rs")),
     ("text", include_str!("text.rs")),
     ("list", include_str!("list.rs")),

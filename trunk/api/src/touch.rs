@@ -1,7 +1,7 @@
 //! The paths that a request reads and writes, which an app's grant must cover.
 
 use crate::data::{self, Write};
-use crate::{Method, changes, conflict, list, presence, text};
+use crate::{Method, changes, conflict, list, presence, search, text};
 
 /// One access that a request makes. Paths are not validated yet.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -86,6 +86,10 @@ touches! {
     list::EditRequest: |it| [Touch::Write(&it.path)];
     presence::SetRequest: |it| [Touch::Topic(&it.path)];
     presence::WatchRequest: |it| [Touch::Topic(&it.path)];
+    // The handler skips the collections that the grant does not cover.
+    search::SearchRequest: |it| {
+        it.collection.iter().chain(&it.collections).map(|path| Touch::ReadCollection(path))
+    };
     text::EditRequest: |it| [Touch::Write(&it.path)];
     text::ReadRequest: |it| [Touch::Read(&it.path)];
 }

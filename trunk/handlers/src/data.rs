@@ -7,8 +7,8 @@ use crate::write::{self, WAIT_DEFAULT, Wait};
 use rhizome_api::changes::{ChangesAnswer, ChangesRequest};
 use rhizome_api::data::{
     AggregateAnswer, AggregateRequest, BatchRequest, DeleteRequest, Document, Explain, GetAnswer,
-    GetRequest, HashAnswer, LsAnswer, LsRequest, QueryAnswer, QueryRequest, SearchAnswer,
-    SearchRequest, SetRequest, UpdateRequest, WaitAnswer, WaitRequest, WriteAnswer,
+    GetRequest, HashAnswer, LsAnswer, LsRequest, QueryAnswer, QueryRequest, SetRequest,
+    UpdateRequest, WaitAnswer, WaitRequest, WriteAnswer,
 };
 use rhizome_api::{ApiError, Durability, Empty, Problem, ReadLevel};
 use rhizome_block::Gather;
@@ -262,18 +262,6 @@ pub(crate) async fn aggregate(
     });
     let values = values.map_err(|error| api_error::query(&error))?;
     Ok(AggregateAnswer { values: values.iter().map(value_json).collect() })
-}
-
-pub(crate) async fn search(
-    context: &dyn Context,
-    request: SearchRequest,
-) -> Result<SearchAnswer, ApiError> {
-    let replica = &*context.replica()?;
-    let mut apps = apps(replica, request.app.clone()).await?;
-    // Each version of a file would match its name.
-    apps.retain(|app| request.app.is_some() || app != crate::files::APP);
-    replica
-        .blocking(|| rhizome_request::search(&*replica.snapshot(Rows::Documents), &apps, &request))
 }
 
 /// The app that a request names, or else all apps except the keyring.

@@ -18,6 +18,7 @@ pub mod quarantine;
 pub mod receipt;
 pub mod removal;
 mod schema;
+mod search;
 pub mod space;
 mod undelete;
 pub mod write;

@@ -3,7 +3,7 @@
 use crate::context::{Context, Events};
 use crate::platform::Pending;
 use crate::quarantine::review;
-use crate::{conflict, data, deleted, edit, events, files, history, schema, undelete};
+use crate::{conflict, data, deleted, edit, events, files, history, schema, search, undelete};
 use rhizome_api::{self as api, Method};
 
 /// The handler of a method with one response.
@@ -51,7 +51,7 @@ handlers! {
     DataWait => data::wait;
     DataLs => data::ls;
     DataChanges => data::changes;
-    DataSearch => data::search;
+    DataSearchRanked => search::search;
     DataAggregate => data::aggregate;
     DataHash => data::hash;
     DataHistory => history::list;

@@ -100,7 +100,7 @@ impl<'a> Spaces<'a> {
         }
     }
 
-    pub(super) fn may_use(&self, entry: &Entry) -> bool {
+    pub(crate) fn may_use(&self, entry: &Entry) -> bool {
         let is_granted = |grant| has(grant, entry.id()) || is_own(grant, entry);
         entry.is_listed() && self.grant.is_none_or(is_granted)
     }

@@ -226,6 +226,12 @@ async fn the_data_methods_read_versions_but_cannot_change_them() {
     }
     assert_eq!(docs.read("unusual.txt").await.unwrap(), b"text");
     assert_eq!(ask(&pod, "data.search", json!({ "words": "unusual" })).await.unwrap()["found"], 0);
+    docs.put("unusual.old", "text", None).await;
+    docs.ask("delete", json!({ "path": "unusual.old" })).await.unwrap();
+    let request = json!({ "words": "unusual", "ranked": true });
+    let ranked = ask(&pod, "data.search", request).await.unwrap();
+    assert_eq!(ranked["found"], 1, "ranked search finds current files by name");
+    assert_eq!(ranked["documents"][0]["file"], json!({ "folder": docs.id, "path": "unusual.txt" }));
 
     // The published schema describes the documents.
     let schemas = ask(&pod, "schema.list", json!({})).await.unwrap();
