@@ -8,6 +8,7 @@ import { RhizomeError } from './error.js';
 import { unheard } from './isolated.js';
 import { opaque } from './opaque.js';
 import { isMerelyKnown, step } from './results.js';
+import { search } from './search.js';
 import { Presence } from './spaces/presence.js';
 import { Proposals, propose } from './spaces/proposals.js';
 import { transact } from './transaction.js';
@@ -41,6 +42,11 @@ export class Database {
   /** A document, there or not. */
   doc(path, ...more) {
     return new DocumentRef(this, nameOf('doc(): path', path, more));
+  }
+
+  /** Ranked full-text search in this app's documents, including those in spaces. */
+  search(words, options) {
+    return search(this, words, options);
   }
 
   /** The same database through a schema: writes are validated, and undeclared fields are hidden and preserved. */

@@ -197,6 +197,11 @@ export class Database {
   /** The documents of all collections of one name, wherever they lie. */
   collectionGroup<T = Record<string, any>>(name: string): Query<T>;
   doc<T = Record<string, any>>(path: string): DocumentRef<T>;
+  /**
+   * Ranked full-text search in this app's documents, including those in spaces.
+   * @example const { hits, total } = await db.search('"oat milk" tag:shop -done');
+   */
+  search(words: string, options?: SearchOptions): Promise<SearchResults>;
   /** The same database through a schema: writes are validated, and undeclared fields are hidden and preserved. */
   withSchema(schema: Schema, lenses?: readonly Lens[]): Database;
   /** An event stream of this app, or of another `app`. */
@@ -214,6 +219,32 @@ export class Database {
    * result once the writes are committed; `unavailable` at once without the devices that decide.
    */
   transaction<R>(update: (transaction: Transaction) => R | Promise<R>, options?: { maxAttempts?: number }): Promise<R>;
+}
+
+export interface SearchOptions {
+  /** Default: all that the app may read. */
+  collections?: readonly string[];
+  /** Default 20, at most 1,000. */
+  limit?: number;
+  offset?: number;
+}
+
+export interface SearchResults {
+  /** Best first. The ranges are arguments for `slice`. */
+  hits: {
+    path: string;
+    /** The id of the space that holds the document. */
+    space: string | null;
+    title: string | null;
+    titleMatches: { start: number; end: number }[];
+    excerpt: string;
+    matches: { start: number; end: number }[];
+  }[];
+  total: number;
+  /** Nothing matched exactly, and the hits assume a typo. */
+  approximate: boolean;
+  /** The names of the spaces that could not be searched. */
+  unavailable: string[];
 }
 
 export class Query<T = Record<string, any>> {

@@ -10,7 +10,7 @@ use crate::commands::{
     reducer, run, schema, serve, service, snapshot, uninstall,
 };
 use crate::commands::{folder, gateway, mirror};
-use crate::commands::{proposal, site, space};
+use crate::commands::{proposal, search, site, space};
 use crate::demo;
 use clap::{
     Arg, ArgAction, Args, Command as ClapCommand, CommandFactory, FromArgMatches, Parser,
@@ -130,6 +130,9 @@ pub(crate) enum Command {
     /// Read, write, query and watch documents.
     #[command(subcommand, arg_required_else_help = true, before_help = data::EXAMPLES)]
     Data(data::DataCommand),
+    /// Search documents and file names, best matches first.
+    #[command(before_help = search::EXAMPLES)]
+    Search(search::SearchArgs),
     /// Share documents with other people.
     #[command(subcommand, arg_required_else_help = true, before_help = space::EXAMPLES)]
     Space(space::SpaceCommand),
@@ -225,6 +228,7 @@ impl Command {
             Self::Identity(command) => command.method(),
             Self::Folder(command) => command.method(),
             Self::Data(command) => command.method(),
+            Self::Search(_) => "data.search",
             Self::Conflict(command) => command.method(),
             Self::Space(command) => command.method(),
             Self::Proposal(command) => command.method(),

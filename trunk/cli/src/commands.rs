@@ -31,6 +31,7 @@ pub(crate) mod recovery;
 pub(crate) mod reducer;
 pub(crate) mod run;
 pub(crate) mod schema;
+pub(crate) mod search;
 pub(crate) mod serve;
 pub(crate) mod service;
 pub(crate) mod site;
@@ -59,6 +60,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Identity(command) => identity::perform(command, context).await,
         Command::Folder(command) => folder::perform(command, context).await,
         Command::Data(command) => data::perform(command, context).await,
+        Command::Search(args) => search::perform(args, context).await,
         Command::Space(command) => space::perform(command, context).await,
         Command::Proposal(command) => proposal::perform(command, context).await,
         Command::App(command) => app::perform(command, context).await,

@@ -25,6 +25,7 @@ pub(crate) mod quarantine;
 pub(crate) mod recovery;
 pub(crate) mod reducer;
 pub(crate) mod schema;
+pub(crate) mod search;
 pub(crate) mod site;
 pub(crate) mod snapshot;
 pub(crate) mod space;

@@ -28,7 +28,7 @@ mod data;
 mod features;
 mod host_routes;
 mod hosted;
-mod http;
+pub mod http;
 mod methods;
 mod mixed;
 mod recording;

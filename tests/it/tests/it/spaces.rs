@@ -14,6 +14,7 @@ mod pins;
 mod proposals;
 mod reducers;
 mod sdk;
+mod search;
 mod status;
 mod stranded;
 

@@ -6,7 +6,10 @@ use clap::Command;
 const GROUPS: &[(&str, &[&str])] = &[
     (
         "Everyday",
-        &["open", "init", "status", "folder", "data", "import", "export", "conflict", "mount"],
+        &[
+            "open", "init", "status", "folder", "search", "data", "import", "export", "conflict",
+            "mount",
+        ],
     ),
     ("Devices and sharing", &["device", "peer", "identity", "space", "proposal", "app", "site"]),
     ("Backup and recovery", &["backup", "pin", "recovery", "snapshot"]),

@@ -56,6 +56,7 @@ fn every_verb_asks_for_its_method() {
     method(&["folder", "expire", "a", "--trash"], "folder.expire");
     method(&["folder", "only", "a", "--all"], "folder.only");
     method(&["folder", "restore", "a/b", "--version", "3f"], "files.restore");
+    method(&["search", "oat -milk"], "data.search");
     method(&["data", "ls"], "data.ls");
     method(&["data", "get", "a/b"], "data.get");
     method(&["data", "set", "a/b", "n=1"], "data.set");
@@ -191,6 +192,7 @@ const MAIN_HELP: Expect = expect![[r#"
       init         Create an identity on this computer
       status       Show sync status and which devices have your data
       folder       Keep folders in sync between devices, and restore their files
+      search       Search documents and file names, best matches first
       data         Read, write, query and watch documents
       import       Import notes, tables, contacts, mail and more
       export       Export all data as Markdown, CSV, JSON and attachments

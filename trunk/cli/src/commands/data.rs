@@ -133,7 +133,7 @@ async fn ls(args: LsArgs, context: &Context) -> Result<(), ApiError> {
 }
 
 /// Says how many were found, if they are not all shown, and what shows more.
-fn say_more(found: u64, shown: u64, limit: Option<u64>, context: &Context) {
+pub(super) fn say_more(found: u64, shown: u64, limit: Option<u64>, context: &Context) {
     if shown < found.min(limit.unwrap_or_default()) {
         context.say(&format!("Found {found}; at most {shown} can be shown at once."));
     } else if shown < found {
