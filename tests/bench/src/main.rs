@@ -29,6 +29,7 @@ mod measure;
 mod open;
 mod read;
 mod reconnect;
+mod search;
 mod socket;
 mod spaces;
 mod sqlite;
@@ -60,7 +61,7 @@ struct Arguments {
     /// Benchmarks to run (default: all):
     /// budget, write, commit, catchup, backlog, reconnect, idle, open, disk, read, text, history,
     /// upkeep, spaces, tenants, flood, views, import, folders, scans, backups, bucket, cbor,
-    /// storage (or its parts: storage-memory, storage-status, storage-freeing).
+    /// search, storage (or its parts: storage-memory, storage-status, storage-freeing).
     names: Vec<String>,
     /// Use small sizes, as a smoke test.
     #[arg(long)]
@@ -116,6 +117,7 @@ const NAMES: &[&str] = &[
     "open",
     "disk",
     "read",
+    "search",
     "text",
     "views",
     "history",
@@ -169,6 +171,7 @@ async fn main() -> Outcome<()> {
             "open" => open::run(&run).await?,
             "disk" => disk::run(&run).await?,
             "read" => read::run(&run).await?,
+            "search" => search::run(&run).await?,
             "views" => views::run(&run).await?,
             "text" => text::run(&run).await?,
             "history" => history::run(&run).await?,

@@ -18,6 +18,7 @@ pub mod ipfs;
 pub mod link;
 mod membership;
 pub mod raft;
+pub mod search;
 pub mod seeds;
 pub mod session;
 pub mod sharing;

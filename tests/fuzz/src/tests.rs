@@ -20,6 +20,7 @@ const TARGETS: &[(&str, Run)] = &[
     ("backup", crate::backup::run),
     ("document", document::run),
     ("link", link::run),
+    ("search", crate::search::run),
 ];
 
 /// Target, stored format, doors it passes.
@@ -77,6 +78,7 @@ const STORED: &[(&str, &str, u32)] = &[
     ("document", "trunk/doc/fixtures/text-edit.bin", 1),
     ("document", "trunk/lens/fixtures/schema-v2.cbor", 1),
     ("document", "trunk/lens/fixtures/lens.json", 1),
+    ("search", "tests/fuzz/corpus/search/syntax", 2),
     ("link", "root/identity/fixtures/link-02-hello.v2.cbor", 6),
     ("link", "root/identity/fixtures/link-06-confirm.v2.cbor", 6),
     ("link", "root/identity/fixtures/link-09-admitter.v2.cbor", 1),

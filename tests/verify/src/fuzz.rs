@@ -25,6 +25,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("link", &["root/identity"]),
     ("import", &["trunk/import"]),
     ("ipfs", &["root/ipfs"]),
+    ("search", &[]),
 ];
 
 /// How often each target runs with everything checked, unless [`RUNS_VARIABLE`] says otherwise.
