@@ -84,7 +84,8 @@ async fn ranked(
         };
         let target = &mut targets[at];
         if target.scan || !matches!(source, DocumentError::Damaged { .. }) {
-            return Err(Failure { place: target.place, error: api_error::documents(&source) });
+            let error = api_error::documents(&source).into();
+            return Err(Failure { place: target.place, error });
         }
         target.scan = true;
         discard(scope.replica(target.place), target.index.clone()).await;

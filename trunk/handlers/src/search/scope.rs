@@ -50,7 +50,7 @@ pub(super) struct Target {
 /// A replica could not be read.
 pub(super) struct Failure {
     pub place: usize,
-    pub error: ApiError,
+    pub error: Box<ApiError>,
 }
 
 impl<'a> Scope<'a> {
@@ -104,7 +104,7 @@ impl<'a> Scope<'a> {
     /// Continues without an unreadable space. Fails if it is the request's own replica.
     pub fn skip(&mut self, Failure { place, error }: Failure) -> Result<(), ApiError> {
         if place == 0 {
-            return Err(error);
+            return Err(*error);
         }
         self.unavailable.push(self.places.remove(place).name);
         Ok(())
@@ -113,7 +113,8 @@ impl<'a> Scope<'a> {
     pub fn targets(&self) -> Result<Vec<Target>, Failure> {
         let mut targets = Vec::new();
         for place in 0..self.places.len() {
-            self.add_targets(place, &mut targets).map_err(|error| Failure { place, error })?;
+            self.add_targets(place, &mut targets)
+                .map_err(|error| Failure { place, error: error.into() })?;
         }
         Ok(targets)
     }
