@@ -67,11 +67,20 @@ const MODIFIED: [&str; 15] = [
     "mtime",
 ];
 
+/// Which level-one heading is a note's title.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(crate) enum TitleHeading {
+    /// Only one that opens the note.
+    Opening,
+    /// The first one, for exports that put a cover or an icon above it.
+    First,
+}
+
 /// Reads the note at `path`.
 pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Draft, ItemError> {
     let bytes = origin.source.read(path, NOTE_BYTES_MAX)?;
     let decoded = decode(&bytes, origin.encoding)?;
-    let mut draft = from_text(origin, path, &decoded.text);
+    let mut draft = from_text(origin, path, &decoded.text, TitleHeading::Opening);
     draft.losses.splice(..0, decoded.loss);
     let body = draft.fields.get("body").and_then(Field::as_text).unwrap_or_default();
     // Release 0.1.0 left TOML front matter in the body.
@@ -82,7 +91,12 @@ pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Draft, ItemErr
 }
 
 /// The document for the Markdown `text` of a note at `path`.
-pub(crate) fn from_text(origin: &mut Origin<'_>, path: &str, text: &str) -> Draft {
+pub(crate) fn from_text(
+    origin: &mut Origin<'_>,
+    path: &str,
+    text: &str,
+    heading: TitleHeading,
+) -> Draft {
     let mut draft = Draft::new(NOTES, path.to_owned());
     let Split { front, mut properties, body, loss } = front_matter::split(text);
     draft.losses.extend(loss);
@@ -93,7 +107,8 @@ pub(crate) fn from_text(origin: &mut Origin<'_>, path: &str, text: &str) -> Draf
     scan.add_front_matter(front, &properties);
     draft.losses.extend(scan.cut);
 
-    let title = named(&properties, &["title"]).find_map(|(_, title)| plain(title)).or(scan.title);
+    let heading = scan.title.filter(|_| heading == TitleHeading::First || !scan.has_preamble);
+    let title = named(&properties, &["title"]).find_map(|(_, title)| plain(title)).or(heading);
     draft.text("title", title.unwrap_or_else(|| stem(path).to_owned()));
     draft.text("body", body);
     draft.text("path", path);

@@ -62,7 +62,7 @@ pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Draft, ItemErr
             &body,
         );
     }
-    let mut draft = markdown::from_text(origin, path, &body);
+    let mut draft = markdown::from_text(origin, path, &body, markdown::TitleHeading::First);
     draft.original_id = format!("notion:{}", id.to_lowercase());
     draft.twin = Some(format!("{}/{}", draft.original_id, file_name(path)));
     draft.losses.extend(losses);

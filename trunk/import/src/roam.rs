@@ -80,7 +80,8 @@ impl Graph {
         head.times(time("create-time"), time("edit-time"));
         self.outline(page, 0, &mut body, &mut head.losses);
         let path = format!("{}.md", self.file(title));
-        let mut draft = markdown::from_text(origin, &path, &with_front_matter(&head.fields, &body));
+        let text = with_front_matter(&head.fields, &body);
+        let mut draft = markdown::from_text(origin, &path, &text, markdown::TitleHeading::First);
         draft.original_id = page["uid"].as_str().map_or(path, str::to_owned);
         draft.twin = Some(format!("{}/page", draft.original_id));
         draft.losses.extend(head.losses);

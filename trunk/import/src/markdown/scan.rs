@@ -32,6 +32,8 @@ const TAG_BYTES_MAX: usize = 255;
 pub(super) struct Scan {
     /// The first heading of the first level.
     pub(super) title: Option<String>,
+    /// Whether other content precedes that heading.
+    pub(super) has_preamble: bool,
     /// Tags in order, without `#`, perhaps repeated.
     pub(super) tags: Vec<String>,
     /// Targets of wiki links, without their headings.
@@ -98,6 +100,9 @@ fn scan_part(body: &str, scan: &mut Scan, may_nest: bool) {
     let mut prose: Option<Range<usize>> = None;
     let (mut in_code, mut in_link) = (false, 0_usize);
     for (event, range) in Parser::new_ext(body, options).into_offset_iter() {
+        let is_heading =
+            matches!(event, Event::Start(Tag::Heading { level: HeadingLevel::H1, .. }));
+        scan.has_preamble |= scan.title.is_none() && heading.is_none() && !is_heading;
         match event {
             Event::Start(Tag::CodeBlock(kind)) => {
                 in_code = true;
@@ -106,7 +111,7 @@ fn scan_part(body: &str, scan: &mut Scan, may_nest: bool) {
                 }
             }
             Event::End(TagEnd::CodeBlock) => in_code = false,
-            Event::Start(Tag::Heading { level: HeadingLevel::H1, .. }) if scan.title.is_none() => {
+            Event::Start(_) if is_heading && scan.title.is_none() => {
                 heading = Some(String::new());
             }
             Event::End(TagEnd::Heading(HeadingLevel::H1)) => {

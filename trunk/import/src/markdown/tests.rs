@@ -135,7 +135,7 @@ fn broken_front_matter_keeps_the_text_whole_and_says_so() {
         &expect![[r#"
             body: "---\ntitle: [oops\n---\n# Head\n"
             path: "a.md"
-            title: "Head"
+            title: "a"
             ! front matter is left in the text: did not find expected ',' or ']' at line
             »  2 column 1, while parsing a flow sequence at line 1 column 8
         "#]],
@@ -206,4 +206,11 @@ fn a_note_brings_no_hidden_file_along_but_a_picture() {
     let item = import(&source);
     let brought: Vec<_> = item.attachments.iter().map(|one| one.path.as_str()).collect();
     assert_eq!((brought, item.losses.len()), (vec![".pics/b.png"], 2));
+}
+
+#[test]
+fn only_a_heading_that_opens_the_note_is_its_title() {
+    let title = |text| super::vault::note_fields("Kevin.md", text)["title"].clone();
+    assert_eq!(title("Text\n\n# Clippings").as_text(), Some("Kevin"));
+    assert_eq!(title("---\na: 1\n---\n\n# *Kelly*\n\nText").as_text(), Some("Kelly"));
 }

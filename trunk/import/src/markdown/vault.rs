@@ -16,7 +16,7 @@ pub fn note_fields(path: &str, text: &str) -> Fields {
     let VaultFiles(mut library) = VaultFiles::new([]);
     let mut origin =
         Origin { source: &source, options: &options, encoding: None, library: &mut library };
-    from_text(&mut origin, path, text).fields
+    from_text(&mut origin, path, text, super::TitleHeading::Opening).fields
 }
 
 /// The references in a note that may mean files.
