@@ -56,10 +56,22 @@ pub fn note_text(fields: &Fields, files: &[String]) -> String {
     for (at, item) in items.iter().enumerate() {
         add(&task(item), at == 0);
     }
-    for (at, file) in files.iter().enumerate() {
+    for (at, file) in files.iter().filter(|file| !is_inline(fields, file)).enumerate() {
         add(&embed(file), at == 0);
     }
     out
+}
+
+/// Whether `file` was attached through a link in the text. The text still has that link, or the
+/// user removed it.
+fn is_inline(fields: &Fields, file: &str) -> bool {
+    let Some(Field::List(attachments)) = fields.get("attachments") else { return false };
+    attachments.iter().any(|attachment| {
+        let Field::Map(entry) = attachment else { return false };
+        ["path", "target"]
+            .iter()
+            .all(|name| entry.get(*name).and_then(Field::as_text) == Some(file))
+    })
 }
 
 /// `body` below YAML front matter made of `fields`.
@@ -155,6 +167,19 @@ mod tests {
         let survey = import.survey(&mut |_| ControlFlow::Continue(())).unwrap();
         let plan = survey.plan("", &Earlier::default(), &mut |_| false);
         import.read_item(&plan.items[0]).unwrap().fields
+    }
+
+    #[test]
+    fn attachments_that_the_text_links_or_linked_are_not_appended() {
+        let entry = |file| {
+            Field::Map(["path", "target"].map(|name| (name.to_owned(), Field::text(file))).into())
+        };
+        let fields = Fields::from([
+            ("body".to_owned(), Field::text("![](shown.png)")),
+            ("attachments".to_owned(), Field::List(vec![entry("shown.png"), entry("removed.png")])),
+        ]);
+        let text = note_text(&fields, &["shown.png", "removed.png", "b.png"].map(str::to_owned));
+        assert_eq!(text, "---\n---\n![](shown.png)\n\n![b.png](<b.png>)\n");
     }
 
     #[test]
