@@ -26,6 +26,11 @@ pub(crate) async fn search(
     if request.limit == Some(0) {
         return Err(ApiError::new(Problem::INVALID, "a search needs a limit of at least 1"));
     }
+    // A bound `collection` routes the request to a space, where an app may read nothing else.
+    if request.collection.is_some() && !request.collections.is_empty() {
+        let message = "a search takes `collection` or `collections`, not both";
+        return Err(ApiError::new(Problem::INVALID, message));
+    }
     let start = usize::try_from(request.offset.unwrap_or(0)).unwrap_or(usize::MAX);
     let page = start..start.saturating_add(search_limit(request.limit) as usize);
     let mut scope = Scope::open(context, request).await?;

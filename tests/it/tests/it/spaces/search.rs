@@ -70,6 +70,10 @@ async fn search_covers_spaces_respects_grants_and_survives_a_broken_space() {
         request[field] = value;
         assert_eq!(search_as(&ana, &grant, &request).await.0, 403, "{request}");
     }
+    let mut both = soup.clone();
+    both["collection"] = json!("notes");
+    both["collections"] = json!(["notes"]);
+    assert_eq!(search_as(&ana, &grant, &both).await.0, 400);
 
     run(&ana, &format!("data update notes/own title=Soups --app {APP}"));
     ana.stop().await;
