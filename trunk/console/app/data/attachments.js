@@ -65,11 +65,8 @@ export function attachmentList(backend, ref, all) {
   );
 }
 
-/**
- * Stores a file in a note's `attachments` and returns the target by which its text refers to it.
- * @type {(backend: Backend, ref: Ref, file: File) => Promise<string>}
- */
-export async function attach(backend, ref, file) {
+/** @param {Backend} backend @param {File} file */
+export async function storeAttachment(backend, file) {
   const { name, size: bytes } = file;
   if (bytes > ATTACH_BYTES_MAX) throw new Error(`${name} is larger than ${size(ATTACH_BYTES_MAX)}.`);
   const digest = new Uint8Array(await crypto.subtle.digest('SHA-256', await file.arrayBuffer()));
@@ -86,7 +83,17 @@ export async function attach(backend, ref, file) {
       name,
     });
   };
-  const { reference: content } = await (backend.attachments?.store(file) ?? withTransfer(backend, store));
+  const { reference } = await (backend.attachments?.store(file) ?? withTransfer(backend, store));
+  return { reference, sha256, mediaType };
+}
+
+/**
+ * Stores a file in a note's `attachments` and returns the target by which its text refers to it.
+ * @type {(backend: Backend, ref: Ref, file: File) => Promise<string>}
+ */
+export async function attach(backend, ref, file) {
+  const { name, size: bytes } = file;
+  const { reference: content, sha256, mediaType } = await storeAttachment(backend, file);
   const target = `attachments/${sha256.slice(0, 8)}-${name.replace(/[^\p{L}\p{N}.]+/gu, '-')}`;
   const entry = { name, path: target, target, mediaType, bytes, content };
   await backend.call('data.update', { ...ref, fields: { attachments: { $arrayUnion: [entry] } } });
