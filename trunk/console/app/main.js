@@ -1,10 +1,11 @@
 // Entry point of the desktop console.
 
+import './style/index.css';
 import { connect } from './http-backend.js';
 import { layout } from './layout.js';
 import { hasCode } from './model/error.js';
 import { Monitor } from './monitor.js';
-import { startShell } from './shell.js';
+import { startShell } from './shell/shell.tsx';
 import { errorNotice, splash } from './ui/blocks.js';
 import { fill, h } from './ui/dom.js';
 

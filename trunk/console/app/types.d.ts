@@ -1,6 +1,7 @@
 // The interface between the screens and a pod. The local API's types are generated from
 // docs/format/openapi.json by `npm run types`.
 
+import type { ComponentType } from 'preact';
 import type { components, operations } from '../dist/api.js';
 
 export type Api = components['schemas'];
@@ -96,13 +97,16 @@ export interface Context {
   space?: string;
 }
 
-export interface Screen {
+export type Screen = {
   id: import('./ui/icons.js').IconName;
   title: string;
-  render(context: Context): Node;
   /** The method without which the screen is omitted. */
   needs: keyof Methods;
-}
+  /** Whether the navigation lists the screen under "Manage". */
+  manage?: boolean;
+  /** Shown beside the title in the navigation. */
+  badge?: ComponentType;
+} & ({ component: ComponentType } | { render(context: Context): Node });
 
 /** What differs between the desktop console and the phone app. */
 export interface Layout {

@@ -2,11 +2,11 @@
 // Assembles the phone app as static files. A binary in target/ finds the default folder.
 
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
-import { basename, join, resolve } from 'node:path';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
-import { build } from 'esbuild';
+import { bundle } from '../bundle.js';
 
 /** @param {string} path */
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -20,24 +20,11 @@ if (!existsSync(here(WASM))) {
 }
 
 const outdir = resolve(process.argv[2] ?? here('../../../target/share/rhizome/app'));
-const { outputFiles, metafile } = await build({
-  entryPoints: [here('main.js'), here('style.css')],
-  outdir,
-  bundle: true,
-  minify: true,
-  format: 'esm',
-  metafile: true,
-  write: false,
-});
-
-/** @type {Map<string, Uint8Array | string>} */
-const files = new Map(outputFiles.map(({ path, contents }) => [basename(path), contents]));
-for (const path of COPIED) files.set(basename(path), readFileSync(here(path)));
+const { files } = await bundle('phone/main.js', COPIED.map((path) => `phone/${path}`));
 
 const hashes = [...files].map(([name, bytes]) => [name, createHash('sha256').update(bytes).digest('hex')]);
 const worker = readFileSync(here('../../../sdk/js/src/offline/worker.js'), 'utf8');
 files.set('worker.js', worker.replace('__FILES__', JSON.stringify(Object.fromEntries(hashes))));
-files.set('licenses.txt', licenses(Object.keys(metafile.inputs)));
 
 mkdirSync(outdir, { recursive: true });
 for (const [name, bytes] of files) {
@@ -45,17 +32,3 @@ for (const [name, bytes] of files) {
   if (/\.(js|css|wasm)$/.test(name)) writeFileSync(join(outdir, `${name}.gz`), gzipSync(bytes));
 }
 console.log(`Wrote the phone app to ${outdir}`);
-
-/**
- * The licence texts of the bundled npm packages.
- * @param {string[]} inputs
- */
-function licenses(inputs) {
-  const packages = new Set(inputs.flatMap((path) => /.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []));
-  const texts = [...packages].flatMap((folder) =>
-    readdirSync(folder)
-      .filter((name) => /^licen[cs]e/i.test(name))
-      .map((name) => `${basename(folder)}\n\n${readFileSync(join(folder, name), 'utf8')}`),
-  );
-  return texts.join('\n\n');
-}

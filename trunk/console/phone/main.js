@@ -1,7 +1,8 @@
 // Entry point of the phone app: the console's screens over a replica in this browser.
 
+import './style.css';
 import { Monitor } from '../app/monitor.js';
-import { startShell } from '../app/shell.js';
+import { startShell } from '../app/shell/shell.tsx';
 import { errorNotice, splash } from '../app/ui/blocks.js';
 import { button } from '../app/ui/controls.js';
 import { toast } from '../app/ui/dialog.js';

@@ -93,10 +93,11 @@ export class Tab {
   async go(screen) {
     await this.page.locator('dialog').first().waitFor({ state: 'detached' });
     const link = this.top
-      .getByRole('navigation')
+      .getByRole('navigation', { name: /^(Main|More)$/ })
       .getByRole('link', { name: new RegExp(`^${screen}[ \\d]*$`) });
-    if (this.look.viewport === PHONE && !['Home', 'Notes', 'Data', 'Devices'].includes(screen))
-      await this.click('More');
+    await this.top.getByRole('navigation', { name: 'Main' }).waitFor();
+    if (!(await link.count()) && this.look.viewport === PHONE) await this.click('More');
+    if (!(await link.count())) await this.top.getByRole('navigation').getByText('Manage').click();
     await link.click();
     await this.page
       .getByRole('main')

@@ -66,7 +66,7 @@ pub fn rust() -> &'static [Source] {
 /// The JavaScript and TypeScript files of the SDK and the console, without build output.
 pub fn javascript() -> Vec<Source> {
     let mut sources = Vec::new();
-    for ending in ["js", "mjs", "ts"] {
+    for ending in ["js", "mjs", "ts", "tsx"] {
         ["sdk", "trunk"].iter().for_each(|folder| read(&top().join(folder), ending, &mut sources));
     }
     sources.retain(|it| !it.path.starts_with("sdk/js/wasm/") && !it.path.contains("/dist/"));

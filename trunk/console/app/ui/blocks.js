@@ -71,7 +71,7 @@ export const time = (ms) => h('time', { title: dateTime(ms), 'data-ms': ms }, ag
 
 export function refreshTimes() {
   for (const element of document.querySelectorAll('time'))
-    element.textContent = ago(Number(element.dataset.ms));
+    if (element.dataset.ms) element.textContent = ago(Number(element.dataset.ms));
 }
 
 /** @param {string[]} items */

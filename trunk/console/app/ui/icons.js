@@ -4,9 +4,15 @@ import { svg } from './dom.js';
 
 const CIRCLE = 'M12 3a9 9 0 1 0 .01 0z';
 
-const PATHS = {
+const FOLDER = 'M3.5 5.5h6l2 2.5h9v11h-17z';
+
+export const PATHS = {
   home: 'M4 10.5 12 4l8 6.5V20h-5.5v-6h-5v6H4z',
   notes: 'M5 3.5h10l4 4v13H5zM9 11h6M9 15h6',
+  files: FOLDER,
+  contacts: 'M4.5 3.5h15v17h-15zM12 7.5a2.5 2.5 0 1 0 .01 0zM8 17c1-3 7-3 8 0',
+  calendar: 'M4 5.5h16V20H4zM4 10h16M8 3v4m8-4v4',
+  bookmarks: 'M6 3.5h12v17l-6-4.5-6 4.5z',
   data: 'M3.5 5h17v14h-17zM3.5 10h17M3.5 14.5h17M9.5 10v9',
   spaces: 'M9 5a3 3 0 1 0 .01 0zM3 20a6 6 0 0 1 12 0M16 5.2a3 3 0 0 1 0 5.6M17.5 14.5A6 6 0 0 1 21 20',
   timeline: `${CIRCLE}M12 7.5V12l3 2`,
@@ -28,7 +34,7 @@ const PATHS = {
   scan: 'M4 9V4h5M15 4h5v5M20 15v5h-5M9 20H4v-5M7 12h10',
   key: 'M7 8a4 4 0 1 0 .01 0zM11 12h10v4m-4-4v3',
   person: 'M12 4a4 4 0 1 0 .01 0zM4.5 20.5c1-7 14-7 15 0',
-  folder: 'M3.5 5.5h6l2 2.5h9v11h-17z',
+  folder: FOLDER,
   search: 'M10.5 4a6.5 6.5 0 1 0 .01 0zM15.5 15.5 20 20',
   filter: 'M4 7h16M7 12h10m-7 5h4',
   edit: 'm4 20 1-4.5L16.5 4 20 7.5 8.5 19zM14 6.5l3.5 3.5',

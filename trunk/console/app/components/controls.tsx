@@ -1,0 +1,101 @@
+// Buttons and forms. Both block repeated use while their action runs, and show its error.
+
+import { type VNode, cloneElement } from 'preact';
+import { useMemo } from 'preact/hooks';
+import { useAction } from '../hooks/action.ts';
+import { type Kind, showError } from '../ui/controls.js';
+import type { IconName } from '../ui/icons.js';
+import { ErrorNotice, Icon, type Parent } from './blocks.tsx';
+
+/** `label` names a button that has only an icon. */
+type Look = Parent<{ kind?: Kind; icon?: IconName; label?: string }>;
+
+const attributes = ({ kind = 'secondary', label, children }: Look) => ({
+  class: `button ${kind}${children ? '' : ' square'}`,
+  'aria-label': label,
+  title: label,
+});
+
+export function Button(props: Look & { onClick: () => unknown; disabled?: boolean }) {
+  const act = async () => props.onClick();
+  const { run, busy } = useAction(() => act().catch(showError));
+  return (
+    <button
+      type="button"
+      {...attributes(props)}
+      disabled={props.disabled}
+      aria-disabled={busy || undefined}
+      onClick={run}
+    >
+      {props.icon && <Icon name={props.icon} />}
+      {props.children}
+    </button>
+  );
+}
+
+export const LinkButton = (props: Look & { href: string }) => (
+  <a {...attributes(props)} href={props.href}>
+    {props.icon && <Icon name={props.icon} />}
+    {props.children}
+  </a>
+);
+
+type FieldProps = { label: string; hint?: string; children: VNode };
+
+export function Field({ label, hint, children }: FieldProps) {
+  // `useId` repeats its values in each root, and every dialog is a root.
+  const id = useMemo(() => crypto.randomUUID(), []);
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      {cloneElement(children, { id, 'aria-describedby': hint && `${id}-hint` })}
+      {hint && <small id={`${id}-hint`}>{hint}</small>}
+    </div>
+  );
+}
+
+type FormProps = Parent<{
+  submit: string;
+  kind?: Kind;
+  onSubmit: () => unknown;
+  onCancel?: () => unknown;
+}>;
+
+export function Form({ submit, kind = 'primary', onSubmit, onCancel, children }: FormProps) {
+  const { run, busy, error } = useAction(onSubmit);
+  const send = (event: Event) => {
+    event.preventDefault();
+    run();
+  };
+  return (
+    <form class="stack" onSubmit={send}>
+      {children}
+      {error !== undefined && <ErrorNotice error={error} />}
+      <div class="actions end">
+        {onCancel && (
+          <Button kind="quiet" onClick={onCancel}>
+            Cancel
+          </Button>
+        )}
+        <button class={`button ${kind}`} aria-disabled={busy || undefined}>
+          {submit}
+        </button>
+      </div>
+    </form>
+  );
+}
+
+type SearchBoxProps = { label: string; value: string; onInput: (value: string) => void };
+
+export const SearchBox = ({ label, value, onInput }: SearchBoxProps) => (
+  <div class="search">
+    <Icon name="search" />
+    <input
+      type="search"
+      placeholder={label}
+      aria-label={label}
+      value={value}
+      onInput={(event) => onInput(event.currentTarget.value)}
+    />
+  </div>
+);

@@ -1,0 +1,22 @@
+// The screens for the user's content, which the desktop console and the phone app share.
+
+import { conflicts } from './screens/conflicts.js';
+import { notes } from './screens/notes.js';
+import { spaces } from './screens/spaces.js';
+import { ConflictCount } from './shell/navigation.tsx';
+import type { Screen } from './types.js';
+
+export const CONTENT_SCREENS: Screen[] = [
+  { id: 'notes', title: 'Notes', render: notes, needs: 'text.edit' },
+  { id: 'spaces', title: 'Spaces', render: spaces, needs: 'space.list' },
+  {
+    id: 'conflicts',
+    title: 'Conflicts',
+    render: conflicts,
+    needs: 'conflict.list',
+    badge: ConflictCount,
+  },
+];
+
+/** The screens in the tab bar of a narrow window. */
+export const TABS = ['home', 'search', 'notes', 'files'];

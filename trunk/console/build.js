@@ -1,0 +1,14 @@
+// Usage: node trunk/console/build.js FOLDER [PACKAGES]
+// Writes the desktop console to FOLDER. PACKAGES is another folder with `node_modules`; with it,
+// the paths of the sources are printed for `build.rs`.
+
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { bundle } from './bundle.js';
+
+const [folder, packages] = process.argv.slice(2);
+const copied = ['app/index.html', 'app/logo.svg'];
+const { files, sources } = await bundle('app/main.js', copied, packages);
+mkdirSync(folder, { recursive: true });
+for (const [name, bytes] of files) writeFileSync(join(folder, name), bytes);
+if (packages) console.log(sources.join('\n'));

@@ -1,0 +1,67 @@
+// Bundles the desktop console or the phone app.
+
+import { readFileSync, readdirSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { basename, join, resolve } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+const HERE = fileURLToPath(new URL('.', import.meta.url));
+
+/**
+ * Returns the files to serve by name, and the paths of the sources that they were built from.
+ * @param {string} entry Relative to this folder, like `copied`.
+ * @param {string[]} copied Files that are served unchanged.
+ * @param {string} [packages] The folder that contains `node_modules`.
+ */
+export async function bundle(entry, copied, packages = HERE) {
+  /** @type {typeof import('esbuild')} */
+  const { build } = createRequire(join(packages, 'package.json'))('esbuild');
+  const { outputFiles, metafile } = await build({
+    absWorkingDir: HERE,
+    entryPoints: [entry],
+    outdir: 'dist',
+    bundle: true,
+    minify: true,
+    format: 'esm',
+    jsx: 'automatic',
+    jsxImportSource: 'preact',
+    plugins: packages === HERE ? [] : [packagesIn(packages)],
+    metafile: true,
+    write: false,
+  });
+  const inputs = [...Object.keys(metafile.inputs), ...copied].map((path) => resolve(HERE, path));
+  /** @type {Map<string, Uint8Array | string>} */
+  const files = new Map(outputFiles.map(({ path, contents }) => [basename(path), contents]));
+  for (const path of copied) files.set(basename(path), readFileSync(join(HERE, path)));
+  files.set('licenses.txt', licenses(inputs));
+  return { files, sources: inputs.filter((path) => !path.includes('node_modules')) };
+}
+
+/**
+ * Resolves packages in `resolveDir`, even if the source tree has its own `node_modules`.
+ * @type {(resolveDir: string) => import('esbuild').Plugin}
+ */
+const packagesIn = (resolveDir) => ({
+  name: 'packages',
+  setup(build) {
+    build.onResolve({ filter: /^[@a-z][^:]*$/ }, ({ path, kind, importer }) => {
+      const isOwnImport = importer && !importer.includes('node_modules');
+      return isOwnImport ? build.resolve(path, { kind, resolveDir }) : undefined;
+    });
+  },
+});
+
+/**
+ * The licence texts of the bundled npm packages.
+ * @param {string[]} inputs
+ */
+function licenses(inputs) {
+  const folder = /.*node_modules\/(@[^/]+\/)?[^/]+/;
+  const packages = inputs.flatMap((path) => folder.exec(path.replaceAll('\\', '/'))?.[0] ?? []);
+  const texts = [...new Set(packages)].flatMap((path) =>
+    readdirSync(path)
+      .filter((name) => /^licen[cs]e/i.test(name))
+      .map((name) => `${path.split('node_modules/').at(-1)}\n\n${readFileSync(join(path, name))}`),
+  );
+  return texts.join('\n\n');
+}
