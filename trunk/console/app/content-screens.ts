@@ -1,9 +1,10 @@
 // The screens for the user's content, which the desktop console and the phone app share.
 
-import { conflicts } from './screens/conflicts.js';
+import { Conflicts } from './conflicts/screen.tsx';
 import { notes } from './screens/notes.js';
 import { spaces } from './screens/spaces.js';
 import { ConflictCount } from './shell/navigation.tsx';
+import { Trash } from './trash/screen.tsx';
 import type { Screen } from './types.js';
 
 export const CONTENT_SCREENS: Screen[] = [
@@ -12,10 +13,11 @@ export const CONTENT_SCREENS: Screen[] = [
   {
     id: 'conflicts',
     title: 'Conflicts',
-    render: conflicts,
+    component: Conflicts,
     needs: 'conflict.list',
     badge: ConflictCount,
   },
+  { id: 'trash', title: 'Trash', component: Trash, needs: 'data.trash' },
 ];
 
 /** The screens in the tab bar of a narrow window. */

@@ -9,6 +9,7 @@ import { toast } from '../app/ui/dialog.js';
 import { fill } from '../app/ui/dom.js';
 import { replicaBackend } from './backend.js';
 import { cacheApp } from './install.js';
+import { hasInvite, showJoin } from './join.tsx';
 import { layoutFor } from './layout.js';
 import { Replica } from './replica.js';
 import { welcome } from './screens/welcome.js';
@@ -17,7 +18,7 @@ const root = document.getElementById('app') ?? document.body;
 const hasLink = () => location.hash.startsWith('#link=');
 
 // A link that is opened in this tab differs only in its fragment, which loads no page.
-addEventListener('hashchange', () => hasLink() && location.reload());
+addEventListener('hashchange', () => (hasLink() || hasInvite()) && location.reload());
 
 start().catch((error) => {
   const retry = button('Try again', () => location.reload());
@@ -32,6 +33,7 @@ async function start() {
   if (link) history.replaceState(null, '', '#/');
   cacheApp();
   const replica = await Replica.openLinked();
+  if (hasInvite()) return showJoin({ link: location.href, replica });
   if (!replica) return fill(root, welcome(link));
   const backend = await replicaBackend(replica);
   startShell(root, backend, new Monitor(backend, await backend.call('status', {})), layoutFor(replica));

@@ -56,6 +56,20 @@ export class Replica {
     await replica.#seat.close();
   }
 
+  /**
+   * Joins a space with a new identity that has only this device.
+   * @param {{ link: string, member_name: string }} request
+   */
+  static async joinAsGuest(request) {
+    const replica = new Replica(await open());
+    localStorage.setItem(IDENTITY_NAME, request.member_name);
+    try {
+      await replica.ask('space.join', JSON.stringify(request));
+    } finally {
+      await replica.#seat.close();
+    }
+  }
+
   /** A host offers its checkpoint on the first connection, and a short history can overtake it. */
   async #awaitCheckpoint() {
     for (let [stalled, before] = [0, 0]; stalled < CHECKPOINT_STALLED_POLLS_MAX; ) {

@@ -2,11 +2,12 @@
 
 /** @import { Status as SyncState } from '../../../sdk/js/src/index.js' */
 /** @import { Assessment } from '../app/model/safety.js' */
-/** @import { Backend, Status } from '../app/types.js' */
+/** @import { Api, Backend, Status } from '../app/types.js' */
 /** @import { Replica } from './replica.js' */
 import { listConflicts } from '../app/model/documents.js';
 import { assessSpaces, changesAndFiles } from '../app/model/safety.js';
 import { inSpace } from '../app/model/spaces.js';
+import { covers } from '../app/share/places.ts';
 
 /**
  * A space on this device. It has no `sync` or counts if its copy is not open.
@@ -17,6 +18,12 @@ import { inSpace } from '../app/model/spaces.js';
 
 /** @param {Status} status */
 export const syncOf = (status) => /** @type {Status & { sync: Sync }} */ (status).sync;
+
+/**
+ * Whether this browser joined by an invite, and is linked to no other device.
+ * @param {Status} status
+ */
+export const isGuest = (status) => !syncOf(status).removed && status.devices.every((it) => it.this);
 
 /** @param {Replica} replica */
 export function statusReader(replica) {
@@ -48,20 +55,16 @@ export function statusReader(replica) {
       storage: { events, segment_bytes: bytes },
       order: { applied: { i: applied } },
       durability: { local_only: unsent },
+      config: { console_url: new URL('./', location.href).href },
       sync,
     };
   };
 }
 
-/** @typedef {{ app: string, path: string }} Place */
-
-/** @type {(binding: Place, document: Place) => boolean} */
-const covers = (binding, { app, path }) => binding.app === app && `${path}/`.startsWith(`${binding.path}/`);
-
 function conflictCounter() {
   /** @type {Map<string, { counted?: string, previous?: string, conflicts: number }>} */
   const replicas = new Map();
-  /** @param {Backend} backend @param {string} id @param {string} revision @param {Place[]} bindings */
+  /** @param {Backend} backend @param {string} id @param {string} revision @param {Api['Binding'][]} bindings */
   return async (backend, id, revision, bindings = []) => {
     const known = replicas.get(id) ?? { conflicts: 0 };
     // Counting reads every document, so it waits for a pause in the changes.
@@ -141,6 +144,7 @@ export function assess(status) {
   }
   const alarm = sync.spaces.map(spaceAlarm).find(Boolean);
   if (alarm) return state('bad', 'Needs attention', alarm);
+  if (isGuest(status)) return assessGuest(status);
   const saved = unsent ? `${unsent} saved only here so far.` : 'You can keep working.';
   if (!status.devices.some((device) => device.connected)) {
     return state('warn', sync.connecting ? 'Connecting' : 'Working offline', saved);
@@ -152,6 +156,15 @@ export function assess(status) {
   if (unsent || !sync.current || !isSettled) return state('warn', 'Syncing', saved);
   const detail = 'Everything on this device is also stored elsewhere.';
   return { tone: 'good', label: 'All changes confirmed', title: 'Your data is safe', detail };
+}
+
+/** @type {(status: Status) => Assessment} */
+function assessGuest(status) {
+  const spaces = syncOf(status).spaces.filter((one) => one.state !== 'removed');
+  const detail = 'Anything that is not shared is on this phone only.';
+  if (spaces.length === 0) return state('warn', 'Only on this device', detail);
+  if (!spaces.every(({ sync }) => sync?.connected)) return state('warn', 'Working offline', detail);
+  return assessSpaces(status) ?? state('good', 'Shared items are synced', detail);
 }
 
 /** @type {(tone: Assessment['tone'], label: string, detail: string) => Assessment} */

@@ -1,21 +1,18 @@
 // The side drawer in which a document is created, edited or restored.
 
-/** @import { Api, Context, Fields, Ref } from '../types.js' */
+/** @import { Context, Fields, Ref } from '../types.js' */
 import { findDocument, newId } from '../model/documents.js';
 import { FormDraft } from '../model/drafts.js';
-import { count } from '../model/format.js';
 import { attachmentsOf, fieldsOf, titleOf, valueText } from '../model/values.js';
-import { empty, facts, notice, row, time, warningNotices } from '../ui/blocks.js';
-import { button, field, form, formDialog, input, tabs } from '../ui/controls.js';
+import { confirmDelete } from '../share/delete.tsx';
+import { facts, notice } from '../ui/blocks.js';
+import { button, field, form, input, tabs } from '../ui/controls.js';
 import { dialog, toast } from '../ui/dialog.js';
 import { fill, h } from '../ui/dom.js';
-import { live } from '../ui/live.js';
 import { href } from '../ui/route.js';
 import { attachmentList } from './attachments.js';
 import { fieldEditor } from './editor.js';
 import { versions } from './history.js';
-
-const DELETED_PAGE = 50;
 
 /** @type {(context: Context, ref: Ref, tab?: string) => Promise<void>} */
 export async function openDocument(context, ref, tab) {
@@ -36,7 +33,7 @@ export async function openDocument(context, ref, tab) {
     drawer.close();
     toast('Saved');
   };
-  const extra = button('Delete', () => deleteDocument(context, ref, title, drawer.close), {
+  const extra = button('Delete', () => confirmDelete(context, { ref, title, onDeleted: drawer.close }), {
     kind: 'quiet',
     icon: 'trash',
   });
@@ -74,17 +71,6 @@ function notSaved(stored) {
   ];
 }
 
-/** @type {(context: Context, ref: Ref, title: string, onDeleted: () => void) => void} */
-export function deleteDocument({ backend, monitor, space }, ref, title, onDeleted) {
-  const scope = space ? 'for all members' : 'on all your devices';
-  const text = h('p', `It is deleted ${scope}. You can restore it from “Recently deleted”.`);
-  formDialog(`Delete ${title}?`, { submit: 'Delete', kind: 'danger' }, text, async () => {
-    await backend.call('data.delete', ref);
-    onDeleted();
-    await monitor.refresh();
-  });
-}
-
 /** @type {(context: Context, app: string, collection?: string) => void} */
 export function createDocument({ backend, monitor, space }, app, collection) {
   const [target, id, editor] = [
@@ -109,55 +95,4 @@ export function createDocument({ backend, monitor, space }, app, collection) {
       },
     ),
   );
-}
-
-/** @type {(context: Context, app: string, collection?: string) => void} */
-export function showDeleted(context, app, collection) {
-  const { backend, monitor } = context;
-  const drawer = dialog('Recently deleted', { shape: 'drawer' });
-  /** @type {(path: string, event: string) => Promise<void>} */
-  const restore = async (path, event) => {
-    await backend.call('data.restore', { app, path, event });
-    await monitor.refresh();
-    toast('Restored');
-  };
-  /** @type {(string | undefined)[]} The start of each page up to the current one. */
-  const starts = [undefined];
-  const load = async () => ({
-    ...(await backend.call('data.trash', { app, collection, limit: DELETED_PAGE, after: starts.at(-1) })),
-    page: starts.length,
-  });
-  /** @type {(page: number, ...next: string[]) => unknown} */
-  const turn = (page, ...next) => {
-    starts.splice(page, Infinity, ...next);
-    return list.reload();
-  };
-  const fetchHistory = async () => {
-    const { complete } = await backend.call('data.history.fetch', {}, { signal: drawer.signal });
-    await monitor.refresh();
-    if (!complete) throw new Error('Some history is not on any connected device.');
-  };
-  /** @param {Api['Deleted']} deleted */
-  const action = ({ path, change }) => {
-    if (change) return button('Restore', () => restore(path, change));
-    return backend.methods.has('data.history.fetch') ? button('Fetch history', fetchHistory) : h('small', 'Restore it on a computer');
-  };
-  /** @type {ReturnType<typeof live>} */
-  const list = live({ ...context, signal: drawer.signal }, load, ({ documents, found, next, page, unavailable = [] }) => [
-    warningNotices(unavailable),
-    found === 0 && empty('trash', 'Nothing deleted', 'Deleted documents appear here.'),
-    documents.length > 0 &&
-      h(
-        'div.card',
-        documents.map((one) => row('trash', titleOf(one.fields, one.path), ['Deleted ', time(one.deleted_ms)], action(one))),
-      ),
-    (next || page > 1) &&
-      h(
-        'div.pager',
-        h('small.grow', count(found, 'document')),
-        button('Previous', () => turn(page - 1), { disabled: page === 1 }),
-        button('Next', () => next && turn(page, next), { disabled: !next }),
-      ),
-  ]);
-  drawer.show(list);
 }

@@ -38,7 +38,7 @@ export function quarantine(context) {
     return entries.map((entry) => ({ entry, space }));
   };
   const load = async () => {
-    const spaces = context.space ? [] : (await backend.call('space.list', {})).spaces;
+    const { spaces } = await backend.call('space.list', {});
     return (await Promise.all([list(), ...spaces.filter(hasCopy).map(list)])).flat();
   };
   return live(context, load, (found) => found.length > 0 && card('From removed devices', found.map(entryRow)));

@@ -90,7 +90,7 @@ function confirmStep({ backend, monitor }, modal, request, found) {
         notice('good', `Restored ${count(result.documents, 'document')}.`),
         holdingNotices(result.holdings),
         result.deleted &&
-          notice('warn', `Later changes deleted ${count(result.deleted.documents, 'document')}. See “Recently deleted”.`),
+          notice('warn', `Later changes deleted ${count(result.deleted.documents, 'document')}. See Trash.`),
         missing > 0 && notice('warn', `${count(missing, 'attachment')} could not be restored.`),
         result.file_damaged && notice('warn', 'The backup file is damaged. Make a new one.'),
         waiting.length > 0 &&

@@ -12,6 +12,10 @@ const FILES_APP = 'org.rhizome.files';
 /** The pod's own records, which it neither counts nor searches. */
 const INTERNAL = /^(imports|quarantine)(\/|$)/;
 
+/** @param {Ref} ref */
+export const isUserData = ({ app, path }) =>
+  app !== FILES_APP && (app !== OWN_APP || !INTERNAL.test(path));
+
 /** @param {string} app */
 export const appName = (app) => (app === OWN_APP ? 'Personal' : app);
 
@@ -36,7 +40,7 @@ export async function listCollections(backend) {
   );
   return [{ app: OWN_APP, ...own }, ...others]
     .flatMap(({ app, collections = [] }) => collections.map((collection) => ({ app, ...collection })))
-    .filter(({ app, path }) => app !== OWN_APP || !INTERNAL.test(path));
+    .filter(isUserData);
 }
 
 /** @param {Backend} backend */

@@ -1,7 +1,6 @@
 // Requests that involve spaces.
 
 /** @import { Backend, Context, Space } from '../types.js' */
-import { listConflicts } from './documents.js';
 
 /** @type {(context: Context, space: string) => Context} */
 export const enterSpace = (context, space) => ({ ...context, space, backend: inSpace(context.backend, space) });
@@ -43,18 +42,3 @@ export const allowingStale = (backend, warnings = []) => ({
  * @param {Space} space
  */
 export const hasCopy = (space) => space.members.length > 0;
-
-/**
- * The conflicts of each space, or `null` for one that cannot be read.
- * @param {Backend} backend
- */
-export async function spaceConflicts(backend) {
-  const { spaces } = await backend.call('space.list', {});
-  return Promise.all(
-    spaces.map(async (space) => ({
-      id: space.id,
-      name: space.name,
-      conflicts: hasCopy(space) ? await listConflicts(inSpace(backend, space.id)).catch(() => null) : null,
-    })),
-  );
-}

@@ -3,7 +3,8 @@
 /** @import { Api, Context, Fields, MarkdownNode, Ref } from '../types.js' */
 /** @import { Resolver } from './markdown.js' */
 import { attachmentList, downloadAttachment, readAttachments } from '../data/attachments.js';
-import { deleteDocument, openDocument } from '../data/drawer.js';
+import { openDocument } from '../data/drawer.js';
+import { confirmDelete } from '../share/delete.tsx';
 import { findDocument } from '../model/documents.js';
 import { baseName } from '../model/format.js';
 import { allowingStale } from '../model/spaces.js';
@@ -63,7 +64,7 @@ export function noteReader(context, ref) {
 /** @type {(context: Context, ref: Ref, note: Api['Document']) => (Node | false)[]} */
 function toolbar(context, ref, note) {
   const remove = () =>
-    deleteDocument(context, ref, titleOf(note.fields, 'Untitled'), () => (location.hash = href('notes')));
+    confirmDelete(context, { ref, title: titleOf(note.fields, 'Untitled'), onDeleted: () => (location.hash = href('notes')) });
   const isText = ['string', 'undefined'].includes(typeof fieldsOf(note.fields).body);
   return [
     h(

@@ -2,7 +2,6 @@
 
 /** @import { Api, Context } from '../types.js' */
 /** @import { Page } from '../data/query.js' */
-import { showDeleted } from '../data/drawer.js';
 import { PAGE, PagedQuery } from '../data/query.js';
 import { pager } from '../data/table.js';
 import { OWN_APP, newId } from '../model/documents.js';
@@ -64,14 +63,10 @@ export function notes(context) {
     h('h1.grow', 'Notes'),
     button('New', create, { kind: 'primary', icon: 'plus', label: 'New note' }),
   );
-  const deleted = button('Recently deleted', () => showDeleted(context, OWN_APP, 'notes'), {
-    kind: 'quiet',
-    icon: 'restore',
-  });
   return splitView(
     context,
     'notes',
-    [head, search, h('nav.items', { 'aria-label': 'Notes' }, list), deleted],
+    [head, search, h('nav.items', { 'aria-label': 'Notes' }, list)],
     detail,
   );
 }

@@ -3,11 +3,11 @@
 /** @import { Context, Space } from '../types.js' */
 import { capitalize, count } from '../model/format.js';
 import { enterSpace } from '../model/spaces.js';
-import { bindings } from '../spaces/bindings.js';
+import { bindings } from '../spaces/bindings.tsx';
 import { documents } from '../spaces/documents.js';
 import { inbox } from '../spaces/inbox.js';
 import { createSpace, joinSpace, leaveSpace, renameSpace } from '../spaces/lifecycle.js';
-import { members } from '../spaces/members.js';
+import { members } from '../spaces/members.tsx';
 import { proposals } from '../spaces/proposals.js';
 import { badge, empty, notice } from '../ui/blocks.js';
 import { button, tabs } from '../ui/controls.js';
@@ -16,7 +16,6 @@ import { icon } from '../ui/icons.js';
 import { live } from '../ui/live.js';
 import { href } from '../ui/route.js';
 import { backLink, splitView } from '../ui/split.js';
-import { conflictList } from './conflicts.js';
 
 /** @param {Context} context */
 export function spaces(context) {
@@ -71,7 +70,6 @@ function detail(context, params) {
       Members: () => members(context, space),
       Data: () => [documents(inside), bindings(context, space)],
       Proposals: () => proposals(inside),
-      Conflicts: () => conflictList(inside),
     }),
   );
 }

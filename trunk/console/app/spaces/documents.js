@@ -1,14 +1,15 @@
 // The collections of a space.
 
 /** @import { Context } from '../types.js' */
-import { createDocument, showDeleted } from '../data/drawer.js';
+import { createDocument } from '../data/drawer.js';
 import { collectionTable } from '../data/table.js';
 import { OWN_APP, listCollections } from '../model/documents.js';
 import { count } from '../model/format.js';
 import { card, empty, row } from '../ui/blocks.js';
-import { button } from '../ui/controls.js';
+import { button, linkButton } from '../ui/controls.js';
 import { fill, h } from '../ui/dom.js';
 import { live } from '../ui/live.js';
+import { href } from '../ui/route.js';
 
 /** @param {Context} context */
 export function documents(context) {
@@ -22,7 +23,7 @@ export function documents(context) {
     const head = h(
       'div.toolbar',
       h('h2.grow.clip', collection),
-      button('Deleted', () => showDeleted(context, app, collection), { kind: 'quiet', icon: 'restore' }),
+      linkButton('Deleted', href('trash', { app, collection }), 'quiet'),
       button('New', () => createDocument(context, app, collection), { icon: 'plus', label: 'New document' }),
     );
     fill(table, h('div.stack', head, collectionTable({ ...context, signal }, app, collection)));
@@ -44,7 +45,6 @@ export function documents(context) {
   );
   const actions = h(
     'div.actions',
-    button('', () => showDeleted(context, OWN_APP), { kind: 'quiet', icon: 'restore', label: 'Recently deleted' }),
     button('', () => createDocument(context, OWN_APP), { icon: 'plus', label: 'New collection' }),
   );
   return [card('Collections', list, actions), table];

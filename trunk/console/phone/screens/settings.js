@@ -9,8 +9,9 @@ import { button, formDialog } from '../../app/ui/controls.js';
 import { h } from '../../app/ui/dom.js';
 import { live } from '../../app/ui/live.js';
 import { isCached } from '../install.js';
+import { scanCode } from '../linking.js';
 import { requestPersistentStorage } from '../replica.js';
-import { syncOf, unsentText } from '../status.js';
+import { isGuest, syncOf, unsentText } from '../status.js';
 
 /** @type {(context: Context, replica: Replica) => Node} */
 export function settings(context, replica) {
@@ -23,6 +24,7 @@ export function settings(context, replica) {
     'Settings',
     'Manage devices, imports and backups on your computer.',
     card('This device', live(context, load, storageRows, 'status')),
+    isGuest(context.monitor.status) && guestCard(),
     trustNotice(location.host),
     button('Erase this device', () => confirmErase(context, replica), { icon: 'trash' }),
   );
@@ -38,6 +40,13 @@ const storageRows = ({ persistent, cached, bytes }) => [
     ? row('good', 'Storage is protected', 'The browser keeps your data when space runs low.')
     : row('warn', 'Storage is not protected', 'The browser may delete it when space runs low.', button('Protect', protect)),
 ];
+
+function guestCard() {
+  const caution = 'Use only a code from your own computer: the documents here are copied to it.';
+  const link = button('Link', () => void scanCode(notice('warn', caution)));
+  const detail = 'Link this phone to Rhizome on a computer to back up your private items.';
+  return h('div.card', row('devices', 'No computer linked', detail, link));
+}
 
 async function protect() {
   if (await requestPersistentStorage()) return;
@@ -58,7 +67,10 @@ async function confirmErase({ monitor }, replica) {
       ? notice('warn', 'Changes that did not sync before this device was removed will be lost.')
       : h('p', 'Afterwards, remove this device under Devices on your computer.'),
   ];
-  formDialog('Erase this device?', { submit: 'Erase', kind: 'danger' }, text, async () => {
+  const guestText = `You have no other device, so you lose your private items and unsent changes.
+    You need a new invite to see shared items again.`;
+  const body = isGuest(monitor.status) ? notice('warn', guestText) : text;
+  formDialog('Erase this device?', { submit: 'Erase', kind: 'danger' }, body, async () => {
     await replica.erase();
     history.replaceState(null, '', '#/');
     location.reload();

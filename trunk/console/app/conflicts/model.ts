@@ -1,0 +1,146 @@
+// Turns a document's conflicts into choices. A choice writes exactly the value that it shows.
+
+import { newId } from '../model/documents.js';
+import { PodError } from '../model/error.js';
+import { fieldsOf, valueAt } from '../model/values.js';
+import type { Api, Backend } from '../types.js';
+import { combineLines, growsInto } from './text.js';
+
+const HISTORY_MAX = 1000;
+const PRUNED = 'RZ-0108';
+
+export type Conflict = Api['Contested'] & { app: string };
+
+export interface Version {
+  lost: Api['Lost'];
+  /** `undefined` for a deletion. */
+  value: unknown;
+  /** `partial`: the history is gone, so `value` may be only what was typed. */
+  source: 'conflict' | 'history' | 'partial';
+}
+
+/** The competing values of one field, or of the whole document if `field` is absent. */
+export interface Choice {
+  field?: string;
+  current: unknown;
+  others: Version[];
+  /** The lines of all versions, if they are texts with lines. */
+  combined?: string;
+}
+
+export async function readChoices(backend: Backend, conflict: Conflict): Promise<Choice[]> {
+  const { app, path, fields, lost } = conflict;
+  const { entries } = lost.some((one) => needsHistory(conflict, one))
+    ? await backend.call('data.history', { app, path, limit: HISTORY_MAX }).catch(noHistory)
+    : { entries: [] };
+  const all = await Promise.all(lost.map((one) => readVersion(backend, conflict, one, entries)));
+  const fieldOf = (version: Version) => (fields && version.lost.field) || undefined;
+  return [...new Set(all.map(fieldOf))].map((field) => {
+    const current = field ? valueAt(fields, field) : (fields ?? undefined);
+    const others = withoutDrafts(all.filter((version) => fieldOf(version) === field));
+    const values = [current, ...others.map(({ value }) => value)];
+    const hasLines =
+      values.every((value) => typeof value === 'string') &&
+      (field === 'body' || values.some((text) => text.includes('\n')));
+    return { field, current, others, combined: hasLines ? values.reduce(combineLines) : undefined };
+  });
+}
+
+/** A document whose only write was rejected has a conflict, but no history. */
+function noHistory(error: unknown) {
+  if (error instanceof PodError && error.code === 'not-found') return { entries: [] };
+  throw error;
+}
+
+/** The pod lists only the inserted part of a losing edit, and one field of a deleted document. */
+function needsHistory({ fields }: Conflict, { field, value, overwritten }: Api['Lost']) {
+  const mayBeEdit = !overwritten && (typeof value === 'string' || Array.isArray(value));
+  return Boolean(field) && (!fields || mayBeEdit);
+}
+
+async function readVersion(
+  backend: Backend,
+  conflict: Conflict,
+  lost: Api['Lost'],
+  history: Api['HistoryEntry'][],
+): Promise<Version> {
+  const [{ app, path }, { field, value }] = [conflict, lost];
+  if (!field || !needsHistory(conflict, lost)) return { lost, value, source: 'conflict' };
+  const event = history.find(
+    (entry) => entry.yielded && entry.at_ms === lost.at_ms && entry.device === lost.device,
+  )?.event;
+  const seen = event && (await backend.call('data.version', { app, path, event }).catch(ifPruned));
+  if (!seen || !seen.fields) {
+    return { lost, value: conflict.fields ? value : { [field]: value }, source: 'partial' };
+  }
+  if (conflict.fields) return { lost, value: valueAt(seen.fields, field), source: 'history' };
+  const whole = fieldsOf(seen.fields);
+  // An overwritten text also has the edits that merged into it after its author saw it.
+  if (lost.overwritten && typeof value === 'string' && field in whole) whole[field] = value;
+  return { lost, value: whole, source: 'history' };
+}
+
+function ifPruned(error: unknown) {
+  if (error instanceof PodError && error.id === PRUNED) return undefined;
+  throw error;
+}
+
+/** Each save of a text loses separately. This drops those that a later save contains. */
+function withoutDrafts(versions: Version[]) {
+  const contains = (later: Version, draft: Version) =>
+    [draft, later].every(({ source }) => source === 'history') &&
+    later.lost.device === draft.lost.device &&
+    isDraftOf(draft.value, later.value);
+  return versions.filter((one, at) => !versions.slice(at + 1).some((it) => contains(it, one)));
+}
+
+function isDraftOf(draft: unknown, later: unknown) {
+  const text = (value: unknown) =>
+    JSON.stringify(value ?? null, (key, it: unknown) => (key === 'modifiedAt' ? undefined : it));
+  return growsInto(text(draft), text(later));
+}
+
+export const canKeepBoth = ({ current, others }: Choice) =>
+  current !== undefined && others.every(({ value }) => value !== undefined);
+
+/** Resolves one choice. Fails without writing if the document has changed since it was listed. */
+export async function resolve(
+  backend: Backend,
+  conflict: Conflict,
+  choice: Choice,
+  keep: Version | 'current' | 'both',
+) {
+  const [{ app, path }, { field, current, others, combined }] = [conflict, choice];
+  const [now] = (await backend.call('conflict.list', { app, path })).documents;
+  const state = (it?: Api['Contested']) => JSON.stringify([it?.fields, it?.lost]);
+  if (state(now) !== state(conflict)) throw new Error('This has just changed. Compare it again.');
+  const write = (value: unknown) =>
+    field
+      ? backend.call('data.update', { app, path, fields: assignment(field, value) })
+      : backend.call('data.set', { app, path, fields: value });
+  if (typeof keep === 'object') {
+    if (keep.source === 'history') return write(keep.value);
+    return backend.call('conflict.resolve', { app, path, take: keep.lost.id });
+  }
+  if (keep === 'both') {
+    if (combined !== undefined) return write(combined);
+    const ops = others.flatMap((version) => copyWith(conflict, field, version.value));
+    await backend.call('data.batch', { app, ops });
+  }
+  // Without `take`, the pod would also dismiss the conflicts of other fields.
+  if (field && conflict.lost.some((lost) => lost.field !== field)) return write(current);
+  return backend.call('conflict.resolve', { app, path });
+}
+
+const assignment = (field: string, value: unknown) => ({
+  [field]: value === undefined ? { $delete: true } : value,
+});
+
+function copyWith(original: Conflict, field: string | undefined, value: unknown): Api['Write'][] {
+  const path = original.path.replace(/[^/]+$/, newId());
+  if (!field) return [{ op: 'create', path, fields: value }];
+  return [
+    { op: 'create', path, fields: original.fields },
+    { op: 'update', path, fields: assignment(field, value) },
+  ];
+}

@@ -1,0 +1,76 @@
+// Copies files into a space, one part at a time. Repeating a copy resumes it.
+
+import { hasCode } from '../model/error.js';
+import { baseName } from '../model/format.js';
+import type { Backend, Methods } from '../types.js';
+
+type Entry = Methods['files.stat']['answer'];
+
+export interface FileSelection {
+  folder: string;
+  /** The folder in the space. */
+  target: string;
+  files: { entry: Entry; path: string }[];
+  /** Hidden files and symbolic links, which a space does not sync. */
+  omitted: number;
+  /** Whether the folder also holds notes, which are not among its files. */
+  hasNotes: boolean;
+}
+
+export async function selectFiles(backend: Backend, folder: string, path = '') {
+  const { folders } = await backend.call('files.folders', {});
+  const info = folders.find(({ id, name }) => folder === id || folder === name);
+  const top = path ? await backend.call('files.stat', { folder, path }) : undefined;
+  const isFile = top !== undefined && top.kind !== 'directory';
+  const all = (isFile ? [top] : await listAll(backend, folder, path))
+    .filter(({ kind }) => kind !== 'directory')
+    .map((entry) => ({
+      entry,
+      path: isFile ? baseName(path) : entry.path.slice(path ? path.length + 1 : 0),
+    }));
+  const files = all.filter((one) => one.entry.kind === 'file' && !/(^|\/)\./.test(one.path));
+  const target = isFile ? 'Shared files' : baseName(path) || (info?.name ?? folder);
+  const hasNotes = !isFile && Boolean(info?.notes);
+  return { folder, target, files, omitted: all.length - files.length, hasNotes };
+}
+
+async function listAll(backend: Backend, folder: string, path: string) {
+  const entries: Entry[] = [];
+  let after: string | null | undefined;
+  do {
+    const page = await backend.call('files.list', { folder, path, recursive: true, after });
+    entries.push(...page.entries);
+    after = page.next;
+  } while (after);
+  return entries;
+}
+
+/** Never replaces a file: different contents under a name in use get another name. */
+export async function copyFile(
+  from: Backend,
+  to: Backend,
+  { folder, target }: FileSelection,
+  { entry, path: wanted }: FileSelection['files'][number],
+) {
+  let path = wanted;
+  for (let number = 2; ; number++) {
+    const existing = await to.call('files.stat', { folder: target, path }).catch(ifMissing);
+    if (!existing) break;
+    if (existing.sha256 === entry.sha256) return;
+    path = wanted.replace(/(\.[^./]+)?$/, ` ${number}$1`);
+  }
+  const read = (offset: number) =>
+    from.call('files.read', { folder, version: entry.version, offset });
+  const parts: string[] = [];
+  let { data, next } = await read(0);
+  while (next) {
+    parts.push((await to.call('files.upload', { folder: target, data })).part);
+    ({ data, next } = await read(next));
+  }
+  await to.call('files.put', { folder: target, path, parts, data, mtime_ms: entry.mtime_ms });
+}
+
+function ifMissing(error: unknown) {
+  if (hasCode(error, 'not-found')) return undefined;
+  throw error;
+}

@@ -1,0 +1,34 @@
+import { Notice } from '../components/blocks.tsx';
+import type { Context, Ref } from '../types.js';
+import { confirmAction } from './confirm.tsx';
+import { everyoneIn, otherNames } from './people.ts';
+import { placeOf } from './places.ts';
+
+interface Deletion {
+  title: string;
+  space?: string;
+  ref?: Ref;
+  /** Replaces the deletion of `ref`. */
+  remove?(): Promise<unknown>;
+  onDeleted?(): unknown;
+}
+
+/** Asks before deleting an item, and names the people who lose it. */
+export async function confirmDelete(context: Context, deletion: Deletion) {
+  const { title, ref, remove, onDeleted } = deletion;
+  const { space, backend } = await placeOf(context.backend, deletion.space ?? context.space, ref);
+  const isShared = space && otherNames(space).length > 0;
+  const body = isShared ? (
+    <>
+      <Notice tone="warn">It is shared, so it is deleted for {everyoneIn(space)}.</Notice>
+      <p>Anyone who can edit it can restore it from Trash.</p>
+    </>
+  ) : (
+    <p>It is deleted on all your devices. You can restore it from Trash.</p>
+  );
+  const submit = isShared ? 'Delete for everyone' : 'Delete';
+  confirmAction(context, { title: `Delete ${title}?`, submit, kind: 'danger', body }, async () => {
+    await (remove ? remove() : ref && backend.call('data.delete', ref));
+    onDeleted?.();
+  });
+}

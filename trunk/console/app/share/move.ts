@@ -1,0 +1,63 @@
+// Copies and moves documents between places. The original is deleted last, so an interruption
+// leaves two copies, never none.
+
+import { readAttachments, storeAttachment } from '../data/attachments.js';
+import { OWN_APP, findDocument, newId } from '../model/documents.js';
+import { attachmentsOf, fieldsOf, parseExact, titleOf } from '../model/values.js';
+import type { Api, Fields } from '../types.js';
+import type { Place } from './places.js';
+
+/** Set just before the original is deleted, so that the trash can tell a move from a deletion. */
+const MOVED = 'rhizomeMovedTo';
+
+/** A later deletion is that of a restored document, which still has the mark. */
+const MARK_VALID_MS = 60_000;
+
+export async function readFields({ backend }: Place, path: string): Promise<Fields> {
+  const { document } = await backend.call('data.get', { path });
+  return Object.fromEntries(Object.entries(fieldsOf(document.fields)).filter(([k]) => k !== MOVED));
+}
+
+/** Returns the path in `to`, which differs only if another document has the original path. */
+export async function moveDocument(from: Place, to: Place, path: string, keepOriginal = false) {
+  const original = await readFields(from, path);
+  const fields = await copyAttachments(from, to, path, original);
+  const isTaken = await findDocument(to.backend, { app: OWN_APP, path });
+  const target = isTaken ? path.replace(/[^/]+$/, newId()) : path;
+  await to.backend.call('data.batch', { ops: [{ op: 'create', path: target, fields }] });
+  if (keepOriginal) return target;
+  if (JSON.stringify(await readFields(from, path)) !== JSON.stringify(original)) {
+    const title = titleOf(original, 'Untitled');
+    throw new Error(`“${title}” was edited while it was copied, so both versions were kept.`);
+  }
+  const mark = { space: to.space?.id ?? null, member: from.space?.member ?? null, at: Date.now() };
+  await from.backend.call('data.update', { path, fields: { [MOVED]: mark } });
+  await from.backend.call('data.delete', { path });
+  return target;
+}
+
+/** Whether the user moved this document from `place` to one of `places`. */
+export function wasMoved(deleted: Api['Deleted'], place: Place, places: Place[]) {
+  const { space, member, at } = fieldsOf(fieldsOf(deleted.fields)[MOVED]);
+  return (
+    typeof at === 'number' &&
+    Math.abs(deleted.deleted_ms - at) < MARK_VALID_MS &&
+    member === (place.space?.member ?? null) &&
+    places.some((one) => (one.space?.id ?? null) === space)
+  );
+}
+
+/** Each place encrypts with its own keys, so a reference works only where it was stored. */
+async function copyAttachments(from: Place, to: Place, path: string, fields: Fields) {
+  const files = attachmentsOf(fields);
+  if (files.length === 0) return fields;
+  const contents = await readAttachments(from.backend, { app: OWN_APP, path }, files, files);
+  const copies = new Map<unknown, unknown>();
+  for (const [at, { name, type, reference }] of files.entries()) {
+    const content = contents[at];
+    if (!content) throw new Error(`${name} is not on this device. Connect a device that has it.`);
+    const stored = await storeAttachment(to.backend, new File([content], name, { type }));
+    copies.set(reference, stored.reference);
+  }
+  return fieldsOf(parseExact(JSON.stringify(fields, (_, it: unknown) => copies.get(it) ?? it)));
+}

@@ -1,0 +1,113 @@
+// Chooses the people for a private item, and shows what they will get before anything is sent.
+
+import { useRef, useState } from 'preact/hooks';
+import { Notice, type Parent } from '../components/blocks.tsx';
+import { Field, Form } from '../components/controls.tsx';
+import { useLoad } from '../hooks/load.ts';
+import { usePod } from '../hooks/pod.ts';
+import type { Space } from '../types.js';
+import { toast } from '../ui/dialog.js';
+import { type Invite, InviteResult, RoleField, appAddress, createInvite } from './invite.tsx';
+import { type Member, listText, otherNames } from './people.ts';
+import { type Place, canWrite, placeOf } from './places.ts';
+
+/** Leaves room for a number within the pod's limit for the name of a space. */
+const NAME_BYTES_MAX = 56;
+const LISTED_MAX = 6;
+
+type Props = Parent<{
+  title: string;
+  spaces: Space[];
+  /** One line for each item. */
+  items: string[];
+  /** Sends one item. A retry continues with the item that failed. */
+  send(to: Place, index: number): Promise<unknown>;
+  onSent?(to: Place): void;
+  close(): void;
+}>;
+
+export function ShareForm({ title, spaces, items, send, onSent, close, children }: Props) {
+  const context = usePod();
+  const { backend, monitor, signal } = context;
+  const [space, setSpace] = useState<Space>();
+  const [role, setRole] = useState<Member['role']>('writer');
+  const [sent, setSent] = useState(0);
+  const [invite, setInvite] = useState<Invite>();
+  const created = useRef<Space | undefined>(undefined);
+  const address = useLoad(async () => (await appAddress(context)) ?? null, []);
+  const share = async () => {
+    const name = freeName(title, spaces);
+    const request = { name, member_name: monitor.status.identity?.name };
+    const { id } = space ?? (created.current ??= await backend.call('space.create', request));
+    const to = await placeOf(backend, id);
+    for (let index = sent; index < items.length; setSent(++index)) {
+      signal.throwIfAborted();
+      await send(to, index);
+    }
+    onSent?.(to);
+    if (!space) setInvite(await createInvite(context, id, { role }));
+    await monitor.refresh();
+    if (!space) return;
+    close();
+    toast(`Shared with ${space.name}`);
+  };
+  if (invite) return <InviteResult invite={invite} close={close} />;
+  return (
+    <Form submit="Share" onSubmit={share} onCancel={close}>
+      <Field label="Share with">
+        <select
+          disabled={sent > 0}
+          onChange={(event) => setSpace(spaces.find(({ id }) => id === event.currentTarget.value))}
+        >
+          <option value="">Someone new, by link</option>
+          {spaces.filter(canWrite).map((one) => (
+            <option key={one.id} value={one.id}>
+              {`${one.name} (${listText(otherNames(one)) || 'only you so far'})`}
+            </option>
+          ))}
+        </select>
+      </Field>
+      {!space && <RoleField initial={role} onChange={setRole} />}
+      <Summary space={space} items={items} />
+      {children}
+      {!space && address.value === null && (
+        <Notice tone="warn">
+          They need Rhizome on a computer. For a link that works on a phone, first add a cloud peer
+          with HTTPS under Devices.
+        </Notice>
+      )}
+      {sent > 0 && <progress aria-label="Sharing" value={sent} max={items.length} />}
+    </Form>
+  );
+}
+
+function Summary({ space, items }: { space?: Space; items: string[] }) {
+  const who = space
+    ? listText([...otherNames(space), `anyone who joins ${space.name}`])
+    : 'the person who opens your link';
+  const rows = items.map((item, at) => <li key={at}>{item}</li>);
+  return (
+    <div class="share-summary">
+      <strong>This goes to {who}:</strong>
+      <ul>{rows.slice(0, LISTED_MAX)}</ul>
+      {rows.length > LISTED_MAX && (
+        <details>
+          <summary>and {(rows.length - LISTED_MAX).toLocaleString()} more</summary>
+          <ul>{rows.slice(LISTED_MAX)}</ul>
+        </details>
+      )}
+      <small>Earlier versions and everything else stay private.</small>
+    </div>
+  );
+}
+
+function freeName(title: string, spaces: Space[]) {
+  // A space that is named like a handle would receive the posts for that friend.
+  const plain = title.replace(/[\p{C}@]/gu, ' ').trim();
+  const { read } = new TextEncoder().encodeInto(plain, new Uint8Array(NAME_BYTES_MAX));
+  const stem = plain.slice(0, read).trim() || 'Shared';
+  const taken = new Set(spaces.map(({ name }) => name.toLowerCase()));
+  let name = stem;
+  for (let number = 2; taken.has(name.toLowerCase()); number++) name = `${stem} ${number}`;
+  return name;
+}

@@ -1,0 +1,152 @@
+// The Share action of notes and files.
+
+import type { ComponentChildren } from 'preact';
+import { useRef, useState } from 'preact/hooks';
+import { Notice } from '../components/blocks.tsx';
+import { Button } from '../components/controls.tsx';
+import { openDialog } from '../components/dialog.tsx';
+import { OWN_APP } from '../model/documents.js';
+import { size } from '../model/format.js';
+import { attachmentsOf, titleOf } from '../model/values.js';
+import { unbind } from '../spaces/bindings.tsx';
+import { Members } from '../spaces/members.tsx';
+import type { Context, Fields, Space } from '../types.js';
+import { confirmAction } from './confirm.tsx';
+import { copyFile, selectFiles } from './copy-files.ts';
+import { moveDocument, readFields } from './move.ts';
+import { listText, otherNames } from './people.ts';
+import { type Place, covers, placeOf } from './places.ts';
+import { ShareForm } from './share-form.tsx';
+
+interface Notes {
+  title: string;
+  paths: string[];
+  space?: string;
+  /** Receives the new place and paths. */
+  onMoved?(space: string | undefined, paths: string[]): void;
+}
+
+/** Moves private documents into a space. For shared ones, it manages the people. */
+export async function shareNotes(context: Context, notes: Notes) {
+  const [{ backend }, { title, paths }] = [context, notes];
+  if (paths.length === 0) throw new Error(`${title} has nothing to share.`);
+  const from = await placeOf(backend, notes.space, { app: OWN_APP, path: paths[0] });
+  const { space } = from;
+  if (space) {
+    const stop = (close: () => void) => (
+      <Button onClick={() => stopSharing(context, notes, space, close)}>Stop sharing</Button>
+    );
+    return showPeople(context, title, space, from.writable ? stop : undefined);
+  }
+  if (await findBinding(context, paths)) throw new Error(`Part of ${title} is already shared.`);
+  const items: string[] = [];
+  for (const path of paths) items.push(describe(await readFields(from, path)));
+  const { spaces } = await backend.call('space.list', {});
+  const { folders } = await backend.call('files.folders', {});
+  const vault = folders.find((folder) => folder.notes && paths[0].startsWith('notes/'))?.name;
+  openDialog(context, `Share ${title}`, (close) => (
+    <ShareNotes {...{ notes, from, vault, spaces, items, close }} />
+  ));
+}
+
+function describe(fields: Fields) {
+  const files = listText(attachmentsOf(fields).map(({ name }) => name));
+  return titleOf(fields, 'Untitled') + (files && `, with ${files}`);
+}
+
+async function findBinding({ backend }: Context, paths: string[]) {
+  const { bindings } = await backend.call('space.bindings', {});
+  return bindings.find((binding) => paths.some((path) => covers(binding, { app: OWN_APP, path })));
+}
+
+interface NotesProps {
+  notes: Notes;
+  from: Place;
+  vault?: string;
+  spaces: Space[];
+  items: string[];
+  close(): void;
+}
+
+function ShareNotes({ notes: { title, paths, onMoved }, from, vault, ...form }: NotesProps) {
+  const [keepsCopy, setKeepsCopy] = useState(false);
+  const moved = useRef<string[]>([]).current;
+  const send = async (to: Place, index: number) =>
+    moved.push(await moveDocument(from, to, paths[index], keepsCopy));
+  return (
+    <ShareForm {...form} title={title} send={send} onSent={(to) => onMoved?.(to.space?.id, moved)}>
+      {vault && (
+        <Notice tone="warn">
+          A shared note stays in Notes, but its file leaves your folder “{vault}” until you stop
+          sharing.
+          <label class="check">
+            <input type="checkbox" checked={keepsCopy} onChange={() => setKeepsCopy(!keepsCopy)} />
+            Keep a separate, private copy there
+          </label>
+        </Notice>
+      )}
+    </ShareForm>
+  );
+}
+
+async function stopSharing(context: Context, notes: Notes, space: Space, close: () => void) {
+  const [{ backend }, { title, paths, onMoved }] = [context, notes];
+  const finish = (now: string[]) => {
+    close();
+    onMoved?.(undefined, now);
+  };
+  const binding = await findBinding(context, paths);
+  if (binding?.space === space.id) return unbind(context, binding, () => finish(paths));
+  if (binding) throw new Error(`It cannot become private while you share “${binding.path}”.`);
+  const [from, to] = [await placeOf(backend, space.id), await placeOf(backend)];
+  const body = `It becomes private, and is deleted for ${listText(otherNames(space)) || 'others'}.
+    What was shared so far stays in their Trash.`;
+  const moved: string[] = [];
+  const question = { title: `Stop sharing ${title}?`, submit: 'Stop sharing', body };
+  confirmAction(context, question, async () => {
+    for (const path of paths.slice(moved.length)) moved.push(await moveDocument(from, to, path));
+    finish(moved);
+  });
+}
+
+type Actions = (close: () => void) => ComponentChildren;
+
+function showPeople(context: Context, title: string, space: Space, actions?: Actions) {
+  openDialog(context, `Share ${title}`, (close) => (
+    <div class="stack">
+      <p>Shared with everyone in the space “{space.name}”.</p>
+      <Members id={space.id} />
+      <div class="actions end">
+        {actions?.(close)}
+        <Button onClick={close}>Done</Button>
+      </div>
+    </div>
+  ));
+}
+
+type Files = { folder: string; path?: string; space?: string };
+
+/** Copies a private folder, directory or file into a space. For a shared one, manages people. */
+export async function shareFiles(context: Context, { folder, path, space: id }: Files) {
+  const { backend, space } = await placeOf(context.backend, id);
+  if (space) return showPeople(context, path || 'folder', space);
+  const selection = await selectFiles(backend, folder, path);
+  const { target, files, omitted, hasNotes } = selection;
+  if (files.length === 0) throw new Error(`${target} has no files to share.`);
+  const { spaces } = await backend.call('space.list', {});
+  const items = files.map((file) => `${file.path} (${size(file.entry.bytes)})`);
+  const send = async (to: Place, index: number) => {
+    if (index === 0) await to.backend.call('files.create', { name: target });
+    await copyFile(backend, to.backend, selection, files[index]);
+  };
+  openDialog(context, `Share ${path || target}`, (close) => (
+    <ShareForm title={target} {...{ spaces, items, send, close }}>
+      <Notice tone="plain">
+        This makes a copy in the shared folder “{target}”, which you all see in Files. Later changes
+        to your originals stay private.
+        {omitted > 0 && ' Hidden files and links are left out.'}
+        {hasNotes && ' Share this folder’s notes from Notes.'}
+      </Notice>
+    </ShareForm>
+  ));
+}
