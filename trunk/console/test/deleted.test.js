@@ -14,13 +14,13 @@ test('deleted documents come back from a later page, and from an open form', { s
   const tab = await Tab.open(await launch(t), pod);
   await tab.go('Import');
   await tab.click(/^Undo/, 'Undo import');
-  await tab.go('Notes');
-  await tab.click('Recently deleted', 'Next');
+  await tab.go('Trash');
+  await tab.click('Show more');
   await tab.sees('Oldest');
   await tab.audit('deleted-page');
-  await tab.click('Restore');
-  await tab.sees('50 documents');
-  await tab.click('Close');
+  await tab.click('Restore Oldest');
+  await tab.control('Restore Oldest').waitFor({ state: 'detached' });
+  assert.equal(await tab.top.getByRole('button', { name: /^Restore/ }).count(), 50);
 
   await tab.go('Data');
   await tab.click(/^notes/, 'old');

@@ -123,7 +123,7 @@ async function useSpaces(phone, pod) {
   await pod.run('proposal', 'create', file, '--title', 'Cheaper', '--space', 'Trip');
   await phone.go('Spaces');
   await phone.click(/^Trip/, 'Invite', 'Create invite');
-  assert.match(await phone.field('Invite link').inputValue(), /^rhizome-space:#/);
+  assert.ok((await phone.field('Invite link').inputValue()).startsWith(`${APP}#`));
   await phone.click('Done');
   await phone.audit('phone-space');
   await openTab('Proposals');
@@ -134,15 +134,16 @@ async function useSpaces(phone, pod) {
   await phone.sees('Chips');
   await phone.click('Share');
   await phone.field('Collection').selectOption('Personal / plans');
+  await phone.field('What to share').selectOption({ value: 'plans' });
   await phone.click('Share');
-  await phone.control('Stop sharing plans').waitFor();
+  await phone.control('Stop sharing all plans').waitFor();
   await phone.audit('phone-binding');
   await until('the space has the document', () => pod.run('data', 'get', 'plans/late', '--space', 'Trip').catch(() => false));
-  await phone.click('Stop sharing plans', 'Stop sharing');
+  await phone.click('Stop sharing all plans', 'Stop sharing');
   await phone.sees('Members can work on');
   await until('the laptop has unbound it', async () => (await pod.run('space', 'bindings')).bindings.length === 0);
   await until('the private copy is merged', () => pod.run('data', 'get', 'plans/food').catch(() => false));
-  await openTab('Conflicts');
+  await phone.go('Conflicts');
   await phone.sees('No conflicts');
   await phone.go('Home');
 }
@@ -171,12 +172,13 @@ async function editAndRestore(phone) {
   await phone.click('Done', 'History');
   await phone.top.locator('ins', { hasText: 'Seeds' }).waitFor();
   await phone.audit('phone-history');
-  await phone.click('Close', 'Delete note', 'Delete', 'Recently deleted');
+  await phone.click('Close', 'Delete note', 'Delete');
+  await phone.go('Trash');
   await phone.sees('Seeds');
   await phone.audit('phone-deleted');
-  await phone.click('Restore');
+  await phone.click('Restore Seeds');
   await phone.sees('Nothing deleted');
-  await phone.click('Close');
+  await phone.go('Notes');
   await phone.sees('Buy beans.');
   await phone.go('Timeline');
   await phone.sees('Delete “Seeds”');

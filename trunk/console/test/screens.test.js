@@ -88,11 +88,12 @@ async function documents(tab, pod) {
   await tab.top.getByText(/^Created on/).click();
   await tab.click('Restore this version', '1', 'Delete', 'Delete');
   await tab.sees('No documents found');
-  await tab.click('Recently deleted in todos', 'Restore');
+  await tab.click('Deleted', /^Restore/);
   await tab.sees('Nothing deleted');
   assert.ok((await stored()).includes(original));
 
-  await tab.click('Close', 'New document', 'Add a field');
+  await tab.page.goBack();
+  await tab.click('New document', 'Add a field');
   await tab.fill({ 'Field name': 'title' });
   await tab.click('Add');
   await tab.fill({ ID: '1', title: 'Water the beans' });

@@ -121,8 +121,8 @@ async function conflictOffline({ host, ana, laptop, phone }) {
   for (const tab of [laptop, phone]) {
     await tab.sees('1 document with conflicting edits');
     await tab.click('Resolve');
-    await tab.sees('Space Trip · notes/list');
-    assert.equal(await tab.top.getByText('Field “people”').count(), 1);
+    await tab.sees('Keep current');
+    assert.equal(await tab.top.getByRole('heading', { name: 'People' }).count(), 1);
   }
   await laptop.audit('space-conflict');
   await phone.click('Keep current');

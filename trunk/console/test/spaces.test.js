@@ -3,8 +3,10 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { NativePod } from '../../../sdk/js/test/native.js';
 import { Tab, launch, skip } from './browser.js';
 import { Pod, folderWith, until } from './pod.js';
+import { freePort } from './ports.js';
 
 const TRIP = ['--space', 'Trip'];
 const NAME = '<b>Ben</b>';
@@ -16,10 +18,10 @@ const openTab = (tab, name) => tab.top.locator('.tabs').getByRole('button', { na
 
 test('spaces: invites, shared data, proposals, members and the inbox', { skip }, async (t) => {
   const [ana, ben] = await Promise.all([Pod.withIdentity(t), Pod.withIdentity(t, NAME)]);
-  const host = await Pod.configured(t, { browsers: '127.0.0.1:0' }, '--host');
+  const host = await Pod.configured(t, { browsers: `127.0.0.1:${await freePort()}` }, '--host');
   await ana.run('peer', 'add', (await host.run('admin', 'invite', 'create')).url);
   const tab = await Tab.open(await launch(t), ana);
-  for (const step of [invite, share, review, manage, inbox]) await step(tab, ana, ben);
+  for (const step of [invite, share, review, conflicts, manage, inbox]) await step(tab, ana, ben, host);
 });
 
 async function invite(tab, _ana, ben) {
@@ -38,6 +40,9 @@ async function share(tab, ana, ben) {
   await openTab(tab, 'Data');
   await tab.click('Share');
   await tab.field('Collection').selectOption('Personal / plans');
+  await tab.field('What to share').selectOption('Everything: 1 item, and all that you add');
+  await tab.sees(`Visible to you and ${NAME}`);
+  await tab.audit('space-bind');
   await tab.click('Share', 'Open plans');
   await until('the plan arrives', () => textOf(ben, 'plans/route', ...TRIP));
   await ben.run('data', 'set', 'plans/food', 'text=Pizza', ...TRIP);
@@ -47,6 +52,10 @@ async function share(tab, ana, ben) {
   await tab.sees('You still share plans with this space');
   assert.equal(await tab.top.getByText('Leave anyway').count(), 0);
   await tab.click('Cancel');
+  await tab.go('Data');
+  await tab.click(/^plans\s*2$/);
+  await tab.sees('Pizza');
+  await openTrip(tab);
 }
 
 async function review(tab, ana, ben) {
@@ -62,16 +71,64 @@ async function review(tab, ana, ben) {
   await tab.click('Accept selected');
   await tab.sees('Accepted by Ana');
   await openTab(tab, 'Data');
-  await tab.click('Stop sharing plans', 'Stop sharing');
+  await tab.click('Stop sharing all plans', 'Stop sharing');
   await tab.sees('Members can work on');
   assert.equal(await textOf(ana, 'plans/route'), 'By train to Rome');
   assert.equal(await textOf(ana, 'plans/food'), 'Pizza');
 }
 
+async function openTrip(tab) {
+  await tab.go('Spaces');
+  await tab.click(/^Trip/);
+}
+
+/** Ben types in three notes while Ana replaces two and deletes the third. */
+async function conflicts(tab, ana, ben, host) {
+  const [anas, bens] = [ana, ben].map(({ dir }) => {
+    const api = Object.assign(new NativePod(), { folder: dir });
+    return (method, id, rest) => api.ask(method, { space: 'Trip', path: `notes/${id}`, ...rest });
+  });
+  const ids = ['Both', 'Theirs', 'Gone'];
+  for (const id of ids) await anas('data.set', id, { fields: { title: id, body: 'tea\n' } });
+  await until('Ben has them', () => bens('data.get', 'Gone').catch(() => false));
+  await Promise.all([host.stop(), ben.stop()]);
+  await anas('data.update', 'Both', { fields: { body: 'tea\nrice\n', people: 2 } });
+  await anas('data.update', 'Theirs', { fields: { body: 'coffee\n' } });
+  await anas('data.delete', 'Gone');
+  await ben.start();
+  await bens('data.update', 'Both', { fields: { people: 3 } });
+  for (const text of ['tea\neg', 'tea\neggs\n'])
+    for (const id of ids) await bens('text.edit', id, { field: 'body', text });
+  await host.start();
+  await tab.go('Conflicts');
+  const card = (name) =>
+    tab.top.locator('.card', { has: tab.page.getByRole('heading', { name, exact: true }) });
+  for (const id of ids) await card(id).getByText('eggs').first().waitFor();
+  await tab.audit('conflicts');
+  const choose = async (id, button, text) => {
+    const version = card(id).locator('.versions > div', { hasText: button });
+    const chosen = version.filter({ hasText: text });
+    const [preview] = await chosen.waitFor().then(() => chosen.locator('.diff').allTextContents());
+    const before = JSON.stringify(await anas('conflict.list', id));
+    await chosen.getByRole('button').click();
+    await until('it is saved', async () => JSON.stringify(await anas('conflict.list', id)) !== before);
+    await chosen.waitFor({ state: 'detached' });
+    return [preview, (await anas('data.get', id)).document.fields.body];
+  };
+  const [both, theirs] = ['tea\nrice\neggs\n', 'tea\neggs\n'];
+  assert.deepEqual(await choose('Both', 'Keep both', 'eggs'), [both, both]);
+  assert.deepEqual(await choose('Theirs', 'Use this', 'eggs'), [theirs, theirs]);
+  assert.deepEqual(await choose('Gone', 'Use this', 'eggs'), [`${theirs}\nTitle: Gone`, theirs]);
+  await choose('Both', 'Keep both', 'becomes a copy');
+  await tab.sees('No conflicts');
+  const { documents } = await ana.run('data', 'ls', 'notes', ...TRIP);
+  assert.deepEqual(documents.flatMap(({ fields }) => fields.people ?? []).sort(), [2, 3]);
+}
+
 async function manage(tab, _ana, ben) {
-  await openTab(tab, 'Members');
-  await tab.click(`Change the role of ${NAME}`);
-  await tab.field('Role').selectOption('owner');
+  await openTrip(tab);
+  await tab.click(`Permission of ${NAME}`);
+  await tab.field('Permission').selectOption('owner');
   await tab.click('Save');
   await until('he is an owner', async () => (await ben.run('space', 'show', 'Trip')).role === 'owner');
   await tab.click(`Remove ${NAME}`, 'Remove');

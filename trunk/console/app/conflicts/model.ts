@@ -9,6 +9,9 @@ import { combineLines, growsInto } from './text.js';
 const HISTORY_MAX = 1000;
 const PRUNED = 'RZ-0108';
 
+/** The time of a note's last save. */
+export const EDITED = 'editedMs';
+
 export type Conflict = Api['Contested'] & { app: string };
 
 export interface Version {
@@ -34,7 +37,7 @@ export async function readChoices(backend: Backend, conflict: Conflict): Promise
     ? await backend.call('data.history', { app, path, limit: HISTORY_MAX }).catch(noHistory)
     : { entries: [] };
   const all = await Promise.all(lost.map((one) => readVersion(backend, conflict, one, entries)));
-  const fieldOf = (version: Version) => (fields && version.lost.field) || undefined;
+  const fieldOf = (one: Version) => (fields ? (one.lost.field ?? undefined) : undefined);
   return [...new Set(all.map(fieldOf))].map((field) => {
     const current = field ? valueAt(fields, field) : (fields ?? undefined);
     const others = withoutDrafts(all.filter((version) => fieldOf(version) === field));
@@ -94,10 +97,11 @@ function withoutDrafts(versions: Version[]) {
   return versions.filter((one, at) => !versions.slice(at + 1).some((it) => contains(it, one)));
 }
 
-function isDraftOf(draft: unknown, later: unknown) {
-  const text = (value: unknown) =>
-    JSON.stringify(value ?? null, (key, it: unknown) => (key === 'modifiedAt' ? undefined : it));
-  return growsInto(text(draft), text(later));
+function isDraftOf(draft: unknown, later: unknown): boolean {
+  if (typeof draft === 'string' && typeof later === 'string') return growsInto(draft, later);
+  const [parts, laterParts] = [Object.entries(fieldsOf(draft)), fieldsOf(later)];
+  if (parts.length === 0) return JSON.stringify(draft) === JSON.stringify(later);
+  return parts.every(([name, part]) => name === EDITED || isDraftOf(part, laterParts[name]));
 }
 
 export const canKeepBoth = ({ current, others }: Choice) =>

@@ -13,7 +13,7 @@ import { fieldNames, fieldsOf, summary, titleOf, valueText } from '../model/valu
 import { SharedMark, Warnings } from '../share/mark.tsx';
 import { type Place, fromPlaces } from '../share/places.ts';
 import { toast } from '../ui/dialog.js';
-import { type Choice, type Conflict, canKeepBoth, readChoices, resolve } from './model.ts';
+import { type Choice, type Conflict, EDITED, canKeepBoth, readChoices, resolve } from './model.ts';
 
 type Listed = Conflict & { place: Place };
 
@@ -128,6 +128,8 @@ function Preview({ value, against = value }: { value: unknown; against: unknown 
 function documentText(value: unknown) {
   const { body, ...rest } = fieldsOf(value);
   const text = (it: unknown) => (fieldsOf(it).$timestamp ? summary(it) : valueText(it));
-  const lines = fieldNames(rest).map((name) => `${capitalize(name)}: ${text(rest[name])}`);
+  const lines = fieldNames(rest)
+    .filter((name) => name !== EDITED && !['', '[]', '{}'].includes(valueText(rest[name])))
+    .map((name) => `${capitalize(name)}: ${text(rest[name])}`);
   return [valueText(body).trimEnd(), lines.join('\n')].filter(Boolean).join('\n\n');
 }
