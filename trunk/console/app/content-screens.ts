@@ -1,14 +1,14 @@
 // The screens for the user's content, which the desktop console and the phone app share.
 
 import { Conflicts } from './conflicts/screen.tsx';
-import { notes } from './screens/notes.js';
+import { Notes } from './notes/screen.tsx';
 import { spaces } from './screens/spaces.js';
 import { ConflictCount } from './shell/navigation.tsx';
 import { Trash } from './trash/screen.tsx';
 import type { Screen } from './types.js';
 
 export const CONTENT_SCREENS: Screen[] = [
-  { id: 'notes', title: 'Notes', render: notes, needs: 'text.edit' },
+  { id: 'notes', title: 'Notes', component: Notes, needs: 'text.edit' },
   { id: 'spaces', title: 'Spaces', render: spaces, needs: 'space.list' },
   {
     id: 'conflicts',

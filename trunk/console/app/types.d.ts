@@ -16,9 +16,6 @@ export interface Ref {
   path: string;
 }
 
-/** A node of parsed Markdown. `value` is a link target, a list's first number or a task's state. */
-export type MarkdownNode = string | { tag: string; value?: string; children: MarkdownNode[] };
-
 export interface DiffPart {
   change: 'equal' | 'delete' | 'insert';
   text: string;
@@ -35,7 +32,6 @@ export type Methods = {
     event: Exclude<Line<M>, { data: unknown } | { error: unknown }>;
   };
 } & {
-  'console.markdown': { request: { text: string }; answer: MarkdownNode[]; event: never };
   'console.diff': { request: { before: string; after: string }; answer: DiffPart[]; event: never };
   'console.qr': { request: { text: string }; answer: { svg: string }; event: never };
   'console.storage': { request: object; answer: { attachment_bytes: number }; event: never };

@@ -3,7 +3,6 @@
 /** @import { Backend, Policy } from '../app/types.js' */
 /** @import { Replica } from './replica.js' */
 import { diffWordsWithSpace } from 'diff';
-import { parseMarkdown } from './markdown.js';
 import { statusReader } from './status.js';
 
 /** After this time, two texts are shown as entirely different. */
@@ -19,7 +18,6 @@ export async function replicaBackend(replica) {
   /** @type {Record<string, (request: never, onEvent?: (event: never) => void) => unknown>} */
   const own = {
     status: () => readStatus(backend),
-    'console.markdown': ({ text }) => parseMarkdown(text),
     'console.diff': ({ before, after }) => diff(before, after),
     async 'log.tail'(request, onEvent) {
       (await replica.ask('replica.timeline', JSON.stringify(request))).reverse().forEach(onEvent);

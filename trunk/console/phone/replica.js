@@ -8,6 +8,7 @@ import { TAGS, decode, encode } from '../../../sdk/js/src/values.js';
 import { init } from '../../../sdk/js/src/wasm.js';
 import { PodError } from '../app/model/error.js';
 import { parseExact } from '../app/model/values.js';
+import { eraseDrafts } from '../app/notes/editing/drafts.ts';
 
 export { requestPersistentStorage } from '../../../sdk/js/src/platform/persistence.js';
 
@@ -132,5 +133,6 @@ export class Replica {
       throw error;
     }
     localStorage.removeItem(IDENTITY_NAME);
+    eraseDrafts();
   }
 }

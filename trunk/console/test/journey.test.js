@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { PHONE, Tab, launch, skip } from './browser.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
+import { editorText } from './notes.js';
 import { approve, launchFor, newPhone, restart } from './phone.js';
 import { Pod, ROOT, until } from './pod.js';
 
@@ -208,7 +209,7 @@ async function editOffline(phone) {
   await phone.click('Edit');
   await phone.field('Text').press('Control+End');
   await phone.choose('Attach', join(ROOT, 'trunk/console/phone/icon.png'));
-  await phone.sees(/^Saved$/);
+  await phone.control('Download icon.png').waitFor();
   await restart(phone);
   await phone.sees('Working offline');
   await phone.sees('and 1 file saved only here');
@@ -218,10 +219,9 @@ async function editOffline(phone) {
 async function editPlan(tab, title, change) {
   await tab.go('Notes');
   await tab.click(/^Garden plan/, 'Edit');
-  await tab.fill({ Title: title, Text: change(await tab.field('Text').inputValue()) });
-  await tab.audit('note-editor');
+  await tab.fill({ Title: title, Text: change(await editorText(tab)) });
   await tab.click('Done');
-  await tab.sees('Saved here');
+  await tab.top.getByRole('heading', { name: title, level: 2 }).waitFor();
 }
 
 /** Picks the title that lost, and returns it. */
@@ -230,6 +230,11 @@ async function resolveConflict(tab) {
   await tab.sees('All changes confirmed');
   await tab.sees('Use this version');
   await tab.audit('phone-conflict');
+  // Each rename also renamed the file.
+  const files = tab.top.locator('.versions', { hasText: '.md' });
+  await files.getByRole('button', { name: 'Use this version' }).click();
+  await files.waitFor({ state: 'detached' });
+  await tab.top.locator('.diff').nth(1).waitFor();
   const titles = await tab.top.locator('.diff').allTextContents();
   assert.deepEqual(titles.toSorted(), ['Garden plan for spring', 'Garden plan with herbs']);
   await tab.click('Use this version');

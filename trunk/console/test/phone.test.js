@@ -2,12 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFile, readdir } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:https';
 import { basename, extname, join } from 'node:path';
 import { test } from 'node:test';
 import { NativePod } from '../../../sdk/js/test/native.js';
-import { parseMarkdown } from '../phone/markdown.js';
 import { Tab, skip } from './browser.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { aimCamera, approve, launchFor, newPhone } from './phone.js';
@@ -36,25 +35,6 @@ test('the phone app works from console_url', { skip: skip || skipHttps }, async 
   assert.deepEqual(site.requests.filter((url) => url.includes('remote')), []);
   await useSpaces(phone, pod);
   await relinkAndErase(laptop, phone, pod);
-});
-
-test('the phone parses Markdown as the pod does', async (t) => {
-  const link = new URL(await (await Pod.empty(t)).link());
-  const post = async (path, body, token) => {
-    const headers = { 'content-type': 'application/json', authorization: `Bearer ${token}` };
-    const response = await fetch(new URL(path, link), { method: 'POST', headers, body: JSON.stringify(body) });
-    return (await response.json()).data;
-  };
-  const { token } = await post('/session', { key: link.hash.slice('#key='.length) });
-  const names = (await readdir(VAULT, { recursive: true })).filter((name) => name.endsWith('.md'));
-  const texts = await Promise.all(names.map((name) => readFile(join(VAULT, name), 'utf8')));
-  texts.push('3. ~~a~~ &amp; \\* <b>\n4. [x] ![[p.png]] <a@b.example>\n\n| [[a\\|b]] |\n|-|\n| `c` |');
-  // The parsers split runs of text at different places.
-  const outline = (node) =>
-    typeof node === 'string' ? node : `«${node.tag} ${node.value ?? ''}|${node.children.map(outline).join('')}»`;
-  for (const text of texts) {
-    assert.deepEqual(parseMarkdown(text).map(outline), (await post('/v1/console.markdown', { text }, token)).map(outline));
-  }
 });
 
 /** Serves the app without any security header. */

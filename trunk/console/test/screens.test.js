@@ -5,6 +5,7 @@ import { readFile, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Tab, launch, skip } from './browser.js';
+import { editorText, typeAtEnd } from './notes.js';
 import { Pod, ROOT, folderWith, until } from './pod.js';
 
 const PICTURE = join(ROOT, 'examples/notes-sample/images/garden.svg');
@@ -119,11 +120,11 @@ async function notes(tab, pod) {
   await other.fill({ Text: 'runner beans and peas\n\n' });
   // Leaving the editor saves too.
   await other.go('Home');
-  await tab.sees('runner beans');
+  await until('the edit arrives', async () => (await editorText(tab)).startsWith('runner'));
   await other.page.close();
-  await tab.fill({ Text: 'beans and sweet peas\n\n' });
+  await tab.fill({ Text: 'runner beans and sweet peas\n\n' });
   await tab.choose('Attach', PICTURE);
-  await until('the picture is inserted', async () => (await tab.field('Text').inputValue()).includes('!['));
+  await until('the picture is inserted', async () => (await editorText(tab)).includes('!['));
   await tab.click('Done');
   await tab.top.getByRole('article').getByText('runner beans and sweet peas').waitFor();
   await tab.top.locator('article img[src]').waitFor();
@@ -239,11 +240,13 @@ async function backup(tab, pod, t) {
   await tab.go('Notes');
   await tab.click(/^Seeds/, 'Edit');
 
-  // Text that cannot be saved stays on the screen.
+  // Text that cannot be saved outlives the editor.
   await tab.field('Text').waitFor();
   await restored.stop();
-  await tab.fill({ Text: 'typed after the pod stopped' });
-  await tab.click('Home');
-  await tab.sees('Your note is not saved');
-  assert.equal(await tab.field('Seeds').inputValue(), 'typed after the pod stopped');
+  await typeAtEnd(tab, 'typed after the pod stopped');
+  await tab.go('Home');
+  await tab.go('Notes');
+  await tab.click('Seeds');
+  await tab.sees('Your text is kept in this browser');
+  assert.match(await editorText(tab), /typed after the pod stopped$/);
 }

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Tab, skip } from './browser.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
+import { editorText, typeAtEnd } from './notes.js';
 import { approve, launchFor, newPhone } from './phone.js';
 import { Pod, folderWith, until } from './pod.js';
 
@@ -54,12 +55,13 @@ async function openEditor(tab, title) {
 async function saveForms({ ben, laptop, phone }) {
   await openForm(phone);
   await openEditor(laptop, /^Shopping list/);
-  await append(laptop, 'Text', 'eggs');
+  await typeAtEnd(laptop, 'eggs');
   await receives(phone, 'eggs');
   await append(phone, 'body', 'rice');
   await phone.click('Save changes');
   await until('both lines arrive', async () => (await read(ben, 'notes/list')).body === 'tea\neggs\nrice');
-  await laptop.fill({ Text: 'green tea\neggs' });
+  await laptop.field('Text').press('Control+Home');
+  await laptop.page.keyboard.type('green ');
   await laptop.click('Done');
   await laptop.sees(/green tea\s*eggs\s*rice/);
 
@@ -76,33 +78,23 @@ async function saveForms({ ben, laptop, phone }) {
 }
 
 async function saveNotes({ ana, laptop, phone }) {
-  const replace = (body) => ana.run('data', 'update', 'notes/list', `body=${body}`);
-  await openEditor(laptop, /^Shopping list/);
-  await replace('green tea\neggs\nrice\nsalt');
-  await append(laptop, 'Text', '\nja');
-  await laptop.sees(/^Saved$/);
-  await append(laptop, 'Text', 'm');
-  await laptop.click('Done', 'Edit');
-  assert.equal(await laptop.field('Text').inputValue(), 'green tea\neggs\nrice\nsalt\njam');
+  for (const tab of [laptop, phone]) await openEditor(tab, /^Shopping list/);
+  await laptop.page.context().setOffline(true);
+  await typeAtEnd(laptop, '\njam');
+  await ana.run('data', 'update', 'notes/list', 'body=black tea\neggs\nrice');
+  await laptop.page.context().setOffline(false);
+  for (const tab of [laptop, phone]) {
+    await until('the edit merges with the replaced text', async () => (await editorText(tab)) === 'black tea\neggs\nrice\njam');
+  }
 
-  await replace('black tea\neggs');
-  await laptop.fill({ Text: 'mint tea\neggs' });
-  await laptop.sees('saved as a copy');
-  await laptop.audit('note-copy');
-  await append(laptop, 'Text', '\nhoney');
-  await laptop.click('Done');
-  await laptop.page.getByRole('dialog').getByRole('button', { name: 'Done' }).click();
-  await laptop.top.getByRole('article').getByText(/mint tea\s*eggs\s*honey/).waitFor();
-  assert.equal((await read(ana, 'notes/list')).body, 'black tea\neggs');
-
-  await phone.go('Notes');
-  await receives(phone, 'honey');
-  await openEditor(phone, /my copy/);
-  await laptop.click('Delete note', 'Delete');
-  await phone.page.locator('.item', { hasText: 'my copy' }).waitFor({ state: 'detached' });
-  await phone.fill({ Title: 'Private list', Text: 'typed after the deletion' });
+  await ana.run('data', 'set', 'notes/own', 'title=Private list', 'body=honey');
   await phone.click('Done');
-  await phone.page.getByRole('dialog').getByText('The note was deleted').waitFor();
+  await openEditor(phone, /^Private list/);
+  await ana.run('data', 'delete', 'notes/own');
+  await phone.sees('This note was deleted');
+  await typeAtEnd(phone, ' typed after the deletion');
+  await phone.sees('saved as a copy');
+  await phone.audit('note-copy');
   await phone.click('Done');
   await laptop.sees('typed after the deletion');
 }
@@ -137,6 +129,7 @@ async function searchWithout(tab, space, title) {
   await tab.fill({ 'Search notes': 'list' });
   await tab.sees('Private list');
   await tab.sees(`Space ${space} is not available`);
+  await tab.fill({ 'Search notes': '' });
   await tab.click(title);
   await tab.sees('Read-only');
   await tab.audit(`note-without-${space}`);

@@ -86,16 +86,3 @@ export async function storeAttachment(backend, file) {
   const { reference } = await (backend.attachments?.store(file) ?? withTransfer(backend, store));
   return { reference, sha256, mediaType };
 }
-
-/**
- * Stores a file in a note's `attachments` and returns the target by which its text refers to it.
- * @type {(backend: Backend, ref: Ref, file: File) => Promise<string>}
- */
-export async function attach(backend, ref, file) {
-  const { name, size: bytes } = file;
-  const { reference: content, sha256, mediaType } = await storeAttachment(backend, file);
-  const target = `attachments/${sha256.slice(0, 8)}-${name.replace(/[^\p{L}\p{N}.]+/gu, '-')}`;
-  const entry = { name, path: target, target, mediaType, bytes, content };
-  await backend.call('data.update', { ...ref, fields: { attachments: { $arrayUnion: [entry] } } });
-  return target;
-}

@@ -5,6 +5,7 @@ import { useErrorBoundary, useLayoutEffect, useMemo, useRef } from 'preact/hooks
 import { ErrorNotice, TIME_REFRESH_MS } from '../components/blocks.tsx';
 import { Dom } from '../components/bridge.tsx';
 import { PodContext, usePod, useRoute, useStatus } from '../hooks/pod.ts';
+import { workspaceOf } from '../notes/workspace.ts';
 import type { Backend, Context, Layout, Screen } from '../types.js';
 import { refreshTimes } from '../ui/blocks.js';
 import { Sidebar, TabBar } from './navigation.tsx';
@@ -33,6 +34,8 @@ function Shell({ layout }: { layout: Layout }) {
   useLayoutEffect(() => {
     document.title = `${identity ? screen.title : 'Welcome'} · Rhizome`;
   }, [identity, screen]);
+  // Saves the notes that a closed tab left unsaved.
+  useLayoutEffect(() => void (identity && workspaceOf(pod)), [identity]);
   // An unchanged element keeps status updates from rendering the screen again.
   const main = useMemo(
     () => <Main key={`${identity} ${screen.id}`} backend={backend} screen={screen} />,

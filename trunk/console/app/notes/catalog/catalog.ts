@@ -1,0 +1,134 @@
+// An index of all notes, in memory. Recent notes load first, and the rest a page at a time.
+// It rescans instead of subscribing: a subscription holds every text, and the changes feed omits
+// edits made offline.
+
+import { coalesce } from '../../model/coalesce.ts';
+import { type Place, fromPlaces } from '../../share/places.ts';
+import type { Api, Backend, Context } from '../../types.js';
+import { type Address, keyOf } from '../address.ts';
+import { Observable } from '../observable.ts';
+import { type Entry, entryOf } from './entry.ts';
+import { LinkIndex } from './links.ts';
+
+const RECENT = 30;
+const PAGE = 250;
+const REDRAW_MS = 1000;
+
+/** The pause between scans grows with their cost: 2 s for 500 notes, 80 s for 20,000. */
+const PAUSE_MS_PER_NOTE = 4;
+
+export class Catalog extends Observable {
+  readonly index = new LinkIndex();
+  readonly places = new Map<string | undefined, Place>();
+  /** Whether every note has been read once. */
+  isComplete = false;
+  warnings: string[] = [];
+  error: unknown;
+  #backend: Backend;
+  /** Tells whether a document has changed since its entry was made. */
+  #stamps = new WeakMap<Entry, string>();
+  #nextScanMs = 0;
+  #isFollowing = false;
+  /** The last scan, unless data has changed since it began. */
+  #scanning?: Promise<void>;
+
+  constructor(backend: Backend) {
+    super();
+    this.#backend = backend;
+  }
+
+  /** Keeps the index current until `signal` aborts. */
+  follow(monitor: Context['monitor'], signal: AbortSignal) {
+    const scanLater = coalesce(async () => {
+      const pauseMs = Math.max(this.#nextScanMs - Date.now(), 0);
+      await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      if (!signal.aborted && !this.#scanning) await this.scan();
+    });
+    const update = coalesce(async () => {
+      // The scan reports failures.
+      await this.#loadRecent().catch(() => {});
+      scanLater();
+    });
+    const changed = () => {
+      this.#scanning = undefined;
+      update();
+    };
+    monitor.on('data', signal, changed);
+    signal.addEventListener('abort', () => (this.#isFollowing = false));
+    this.#isFollowing = true;
+    changed();
+  }
+
+  /** Records a note that was just read. `null` means that it does not exist. */
+  record(address: Address, document: Api['Document'] | null) {
+    if (!address.path.startsWith('notes/')) return;
+    const old = this.index.get(address);
+    if (document) this.#put(document, address.space);
+    else this.index.remove(address);
+    if (old !== this.index.get(address)) this.notify();
+  }
+
+  /** Resolves once the index has every change reported so far. */
+  async current() {
+    await (this.#isFollowing && !this.error && this.#scanning ? this.#scanning : this.scan());
+    if (this.error) throw this.error;
+  }
+
+  /** Reads all notes. A failure is left in `error`. */
+  scan = coalesce(() => (this.#scanning = this.#scanAll()));
+
+  async #scanAll() {
+    const unseen = new Map(this.index.entries.map((entry) => [keyOf(entry), entry]));
+    try {
+      const { warnings } = await fromPlaces(this.#backend, (it) => this.#scanPlace(it, unseen));
+      for (const entry of unseen.values()) this.index.remove(entry);
+      Object.assign(this, { warnings, error: undefined, isComplete: true });
+      this.#nextScanMs = Date.now() + this.index.entries.length * PAUSE_MS_PER_NOTE;
+    } catch (error) {
+      this.error = error;
+    }
+    this.notify();
+  }
+
+  async #scanPlace(place: Place, unseen: Map<string, Entry>) {
+    const space = place.space?.id;
+    this.places.set(space, place);
+    let after: string | null | undefined;
+    let drawnMs = 0;
+    do {
+      const page = await place.backend.call('data.ls', { collection: 'notes', limit: PAGE, after });
+      for (const document of page.documents?.filter(({ path }) => place.shows(path)) ?? []) {
+        this.#put(document, space);
+        unseen.delete(keyOf({ space, path: document.path }));
+      }
+      after = page.next;
+      if (!this.isComplete && Date.now() - drawnMs > REDRAW_MS) {
+        drawnMs = Date.now();
+        this.notify();
+      }
+      // The phone's replica can respond without returning to the event loop.
+      if (after) await new Promise((resolve) => setTimeout(resolve));
+    } while (after);
+    return [];
+  }
+
+  async #loadRecent() {
+    const order = [{ field: 'editedMs', dir: 'desc' as const }];
+    const { items } = await fromPlaces(this.#backend, async (place) => {
+      this.places.set(place.space?.id, place);
+      const request = { collection: 'notes', order, limit: RECENT };
+      return (await place.backend.call('data.query', request)).documents;
+    });
+    for (const item of items) this.record({ path: item.path, space: item.place.space?.id }, item);
+  }
+
+  #put(document: Api['Document'], space?: string) {
+    const { path, updated_ms, version, fields } = document;
+    const stamp = JSON.stringify([updated_ms, version, JSON.stringify(fields).length]);
+    const old = this.index.get({ path, space });
+    if (old && this.#stamps.get(old) === stamp) return;
+    const entry = entryOf(document, space);
+    this.#stamps.set(entry, stamp);
+    this.index.put(entry);
+  }
+}

@@ -1,0 +1,44 @@
+// The orders and groups of the list. No IO.
+
+import { type Entry, fold, folderOf } from './entry.ts';
+
+/** With neither field, the recent notes. An empty string is the top of the folders or tags. */
+export interface View {
+  folder?: string;
+  tag?: string;
+}
+
+const { compare } = new Intl.Collator(undefined, { numeric: true });
+const pinnedFirst = (a: Entry, b: Entry) => Number(b.isPinned) - Number(a.isPinned);
+const byTitle = (a: Entry, b: Entry) => pinnedFirst(a, b) || compare(a.title, b.title);
+const byTime = (a: Entry, b: Entry) => pinnedFirst(a, b) || b.editedMs - a.editedMs;
+
+export const isWithin = (name: string, parent: string) => `${name}/`.startsWith(`${parent}/`);
+
+/** The subfolders or nested tags of a view, with their sizes, and its notes. */
+export function contentsOf(entries: Entry[], { folder, tag }: View) {
+  if (folder !== undefined) {
+    return {
+      groups: childrenOf(folder, entries.map(({ file }) => [folderOf(file)])),
+      notes: entries.filter(({ file }) => folderOf(file) === folder).sort(byTitle),
+    };
+  }
+  if (tag === undefined) return { groups: [], notes: entries.toSorted(byTime) };
+  const wanted = fold(tag);
+  return {
+    groups: childrenOf(wanted, entries.map(({ tags }) => tags)),
+    notes: entries.filter(({ tags }) => tags.some((it) => isWithin(it, wanted))).sort(byTitle),
+  };
+}
+
+function childrenOf(parent: string, namesByNote: string[][]) {
+  const prefix = parent && `${parent}/`;
+  const sizes = new Map<string, number>();
+  for (const names of namesByNote) {
+    const below = names.filter((name) => name.startsWith(prefix));
+    for (const child of new Set(below.map((name) => name.slice(prefix.length).split('/')[0]))) {
+      if (child) sizes.set(prefix + child, (sizes.get(prefix + child) ?? 0) + 1);
+    }
+  }
+  return [...sizes].map(([name, size]) => ({ name, size })).sort((a, b) => compare(a.name, b.name));
+}

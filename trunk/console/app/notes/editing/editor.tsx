@@ -1,0 +1,140 @@
+// CodeMirror, connected to a session.
+
+import { acceptCompletion } from '@codemirror/autocomplete';
+import { defaultKeymap, history, historyKeymap, indentWithTab } from '@codemirror/commands';
+import { markdownKeymap, markdownLanguage } from '@codemirror/lang-markdown';
+import { indentUnit } from '@codemirror/language';
+import { Compartment, type Extension, Transaction } from '@codemirror/state';
+import { EditorView, keymap, placeholder } from '@codemirror/view';
+import type { ComponentChildren } from 'preact';
+import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import { Button } from '../../components/controls.tsx';
+import { showError } from '../../ui/controls.js';
+import { pickFiles } from '../../ui/files.js';
+import { attachFiles } from '../attachments.tsx';
+import { asText } from '../catalog/entry.ts';
+import { useWorkspace } from '../workspace.ts';
+import { FORMATS } from './commands.ts';
+import { completion } from './completion.ts';
+import { sharedCursors } from './cursors.ts';
+import type { NoteSession } from './session.ts';
+import { theme } from './theme.ts';
+
+const REMOTE = [Transaction.remote.of(true), Transaction.addToHistory.of(false)];
+const presence = new Compartment();
+
+const EXTENSIONS = [
+  history(),
+  markdownLanguage,
+  indentUnit.of('\t'),
+  keymap.of([...FORMATS, ...markdownKeymap, ...defaultKeymap, ...historyKeymap]),
+  keymap.of([{ key: 'Tab', run: acceptCompletion }, indentWithTab]),
+  placeholder('Start writing…'),
+  theme,
+  presence.of([]),
+  EditorView.lineWrapping,
+  // Keeps the cursor clear of the toolbars and the phone's tab bar.
+  EditorView.scrollMargins.of(() => ({ top: 120, bottom: 80 })),
+  EditorView.contentAttributes.of({
+    'aria-label': 'Text',
+    dir: 'auto',
+    spellcheck: 'true',
+    autocorrect: 'on',
+    autocapitalize: 'sentences',
+  }),
+  // CodeMirror would insert the contents of a dropped text file.
+  EditorView.domEventHandlers({ drop: ({ dataTransfer }) => Boolean(dataTransfer?.files.length) }),
+];
+
+/** The children go between the title and the text. */
+export function Editor(props: { session: NoteSession; children: ComponentChildren }) {
+  const { session } = props;
+  const { view, host, title } = useEditorView(session);
+  const attach = (files: File[]) => attachFiles(session, files, view);
+  const take = (event: Event, data: DataTransfer | null) => {
+    // Office programs put a picture of the copied text beside it.
+    const isText = data?.types.includes('text/html') && data.types.includes('text/plain');
+    if (!data?.files.length || (isText && event.type === 'paste')) return;
+    event.preventDefault();
+    attach([...data.files]).catch(showError);
+  };
+  const pick = async () => attach((await pickFiles('files')).map(({ file }) => file));
+  const leaveTitle = (event: KeyboardEvent) => {
+    if (event.key !== 'Enter' || event.isComposing) return;
+    event.preventDefault();
+    view.focus();
+  };
+  return (
+    <div
+      class="stack"
+      onPasteCapture={(event) => take(event, event.clipboardData)}
+      onDrop={(event) => take(event, event.dataTransfer)}
+      onDragOver={(event) => event.dataTransfer?.types.includes('Files') && event.preventDefault()}
+    >
+      <div class="note-formats" onMouseDown={(event) => event.preventDefault()}>
+        {FORMATS.map(({ label, icon, run }) => (
+          <Button kind="quiet" {...{ label, icon }} onClick={() => run(view) && view.focus()} />
+        ))}
+        <Button kind="quiet" icon="attach" label="Attach" onClick={pick} />
+      </div>
+      <input
+        ref={title}
+        class="note-title"
+        aria-label="Title"
+        placeholder="Title"
+        dir="auto"
+        value={session.title}
+        onInput={(event) => session.setTitle(event.currentTarget.value)}
+        onBlur={() => session.save()}
+        onKeyDown={leaveTitle}
+      />
+      {props.children}
+      <div ref={host} />
+    </div>
+  );
+}
+
+function useEditorView(session: NoteSession) {
+  const { index } = useWorkspace().catalog;
+  const [host, title] = [useRef<HTMLDivElement>(null), useRef<HTMLInputElement>(null)];
+  const origin = () => ({ space: session.address.space, file: asText(session.fields.path) });
+  const { view, element } = useMemo(() => createView(session, completion(index, origin)), []);
+  useLayoutEffect(() => {
+    host.current?.append(element);
+    session.onChanges = (changes) => view.dispatch({ changes, annotations: REMOTE });
+    session.sync();
+    (session.title ? view : title.current)?.focus();
+    return () => {
+      session.onChanges = undefined;
+      view.destroy();
+      session.save();
+    };
+  }, []);
+  const { backend, address } = session;
+  useLayoutEffect(() => {
+    const isShared = address.space && backend.methods.has('presence.watch');
+    const cursors = isShared ? sharedCursors(backend, address.path, session.id) : [];
+    view.dispatch({ effects: presence.reconfigure(cursors) });
+  }, [address.space, address.path]);
+  return { view, host, title };
+}
+
+function createView(session: NoteSession, extension: Extension) {
+  const element = document.createElement('div');
+  // In a shadow root, CodeMirror adopts a style sheet. The CSP forbids its `<style>` element.
+  const root = element.attachShadow({ mode: 'open' });
+  const view = new EditorView({
+    root,
+    parent: root,
+    doc: session.text,
+    selection: { anchor: session.text.length },
+    extensions: [EXTENSIONS, extension],
+    dispatchTransactions(transactions, self) {
+      self.update(transactions);
+      for (const one of transactions) {
+        if (one.docChanged && !one.annotation(Transaction.remote)) session.type(one.changes);
+      }
+    },
+  });
+  return { view, element };
+}

@@ -1,0 +1,51 @@
+// The editor's look. It is in a shadow root, which only the page's CSS variables reach.
+
+import { HighlightStyle, syntaxHighlighting } from '@codemirror/language';
+import { EditorView } from '@codemirror/view';
+import { tags } from '@lezer/highlight';
+
+const highlights = HighlightStyle.define([
+  { tag: tags.heading1, fontSize: '1.45em', fontWeight: '650' },
+  { tag: tags.heading2, fontSize: '1.25em', fontWeight: '650' },
+  { tag: [tags.heading, tags.strong], fontWeight: '650' },
+  { tag: tags.emphasis, fontStyle: 'italic' },
+  { tag: tags.strikethrough, textDecoration: 'line-through' },
+  { tag: [tags.link, tags.url], color: 'var(--good)' },
+  { tag: [tags.monospace, tags.atom], fontFamily: 'var(--mono)', fontSize: '0.9em' },
+  { tag: [tags.processingInstruction, tags.quote, tags.comment], color: 'var(--muted)' },
+]);
+
+const layout = EditorView.theme({
+  '&.cm-focused': { outline: 'none' },
+  '.cm-scroller': { font: 'inherit', fontSize: '1rem', lineHeight: '1.7', overflow: 'visible' },
+  '.cm-content': { minHeight: '45dvh', caretColor: 'var(--text)' },
+  '.cm-line': { padding: '0 1px' },
+  '.cm-placeholder': { color: 'var(--muted)' },
+  '.cm-tooltip': {
+    overflow: 'hidden',
+    border: '1px solid var(--edge)',
+    borderRadius: '8px',
+    background: 'var(--surface)',
+  },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul': { fontFamily: 'inherit', maxHeight: '16em' },
+  '.cm-tooltip.cm-tooltip-autocomplete > ul > li': { padding: '10px 12px' },
+  '.cm-tooltip-autocomplete ul li[aria-selected]': {
+    background: 'var(--good-fill)',
+    color: 'var(--good)',
+  },
+  '.peer': { position: 'relative', margin: '0 -1px', borderLeft: '2px solid var(--warn)' },
+  '.peer::after': {
+    content: 'attr(data-name)',
+    position: 'absolute',
+    inset: 'auto auto 90% -2px',
+    padding: '0 4px',
+    borderRadius: '4px',
+    background: 'var(--warn)',
+    color: 'var(--surface)',
+    font: '600 0.6875rem/1.3 system-ui',
+    whiteSpace: 'nowrap',
+    pointerEvents: 'none',
+  },
+});
+
+export const theme = [layout, syntaxHighlighting(highlights)];

@@ -1,0 +1,78 @@
+// A note for reading, and the notes that link to it.
+
+import { useEffect, useMemo, useState } from 'preact/hooks';
+import { Notice } from '../../components/blocks.tsx';
+import { fieldsOf, summary } from '../../model/values.js';
+import { showError } from '../../ui/controls.js';
+import { type Address, keyOf, refOf } from '../address.ts';
+import { type Entry, asTexts } from '../catalog/entry.ts';
+import type { NoteSession } from '../editing/session.ts';
+import { NoteItem, Paged } from '../list/items.tsx';
+import { withoutTitle } from '../markdown/plain.ts';
+import { parseMarkdown } from '../markdown/tree.ts';
+import { Properties } from '../properties/properties.tsx';
+import { writtenTags } from '../properties/save.ts';
+import { useCatalog } from '../workspace.ts';
+import { TagLink, scrollToSection } from './link.tsx';
+import { Checkbox, Markdown } from './markdown.tsx';
+
+export function Reader({ session, section }: { session: NoteSession; section: string | null }) {
+  const { text, title, fields } = session;
+  const nodes = useMemo(() => withoutTitle(parseMarkdown(text), title), [text, title]);
+  const written = writtenTags(fields);
+  const otherTags = asTexts(fields.tags).filter((tag) => !written.includes(tag));
+  useEffect(() => void (section && scrollToSection(section)), [section]);
+  return (
+    <>
+      <h2 class="note-title" dir="auto">{title || 'Untitled'}</h2>
+      <div class="actions">{otherTags.map((tag) => <TagLink tag={tag} />)}</div>
+      <Properties session={session} />
+      {!session.hasText && <Notice tone="plain">The text is too long to show, or not text.</Notice>}
+      <article class="prose" dir="auto">
+        <Markdown nodes={nodes} />
+        <Checklist session={session} />
+      </article>
+    </>
+  );
+}
+
+/** The `items` of a note from Google Keep. */
+function Checklist({ session }: { session: NoteSession }) {
+  const { items } = session.fields;
+  if (!Array.isArray(items)) return null;
+  const set = async (at: number, checked: boolean) => {
+    const fields = { items: items.with(at, { ...fieldsOf(items[at]), checked }) };
+    const request = { ...refOf(session.address), base: { items }, fields };
+    const { collisions } = await session.backend.call('data.save', request).finally(session.sync);
+    if (collisions.length > 0) throw new Error('The list was just changed. Try again.');
+  };
+  const item = ({ text, checked }: Record<string, unknown>, at: number) => (
+    <li>
+      <Checkbox
+        isDone={checked === true}
+        label={summary(text)}
+        onChange={session.place?.writable ? (it) => set(at, it).catch(showError) : undefined}
+      >
+        {typeof text === 'string' ? text : summary(text)}
+      </Checkbox>
+    </li>
+  );
+  return <ul>{items.map(fieldsOf).map(item)}</ul>;
+}
+
+export function Backlinks({ address }: { address: Address }) {
+  const { index, revision } = useCatalog();
+  const key = keyOf(address);
+  const [notes, setNotes] = useState<Entry[]>([]);
+  // This visits every note, so it waits until the text is on screen.
+  useEffect(() => {
+    setNotes(index.backlinks(address).map(({ entry }) => entry).filter((it) => keyOf(it) !== key));
+  }, [key, revision]);
+  if (notes.length === 0) return null;
+  return (
+    <nav class="note-section" aria-label="Links to this note">
+      <h3>Links to this note</h3>
+      <Paged items={notes}>{(note) => <NoteItem key={keyOf(note)} note={note} />}</Paged>
+    </nav>
+  );
+}

@@ -1,0 +1,143 @@
+// Markdown, links, properties and the merging of edits, without a browser.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { load } from './load.js';
+
+const MODULES = [
+  'markdown/tree', 'markdown/plain', 'markdown/scan', 'editing/buffer', 'editing/changes',
+  'catalog/entry', 'catalog/links', 'catalog/views', 'properties/front-matter',
+];
+const notes = await load(...MODULES.map((name) => `app/notes/${name}.ts`));
+const { TextBuffer, apply, difference, normalize } = notes;
+
+const outline = (node) =>
+  typeof node === 'string'
+    ? node
+    : `${node.tag}${node.value && `=${node.value}`}(${node.children.map(outline).join('')})`;
+const replace = (text, all) =>
+  all.reduceRight((rest, { from, to, insert }) => rest.slice(0, from) + insert + rest.slice(to), text);
+const splice = (text, all) =>
+  all.reduce((points, it) => points.toSpliced(it.at, it.delete, ...it.insert), [...text]).join('');
+
+function indexOf(all) {
+  const index = new notes.LinkIndex();
+  for (const [path, { space, ...fields }] of Object.entries(all)) index.put(notes.entryOf({ path, fields }, space));
+  return index;
+}
+
+test("Obsidian's syntax is parsed, and HTML stays text", () => {
+  for (const [source, expected] of [
+    ['> [!tip] Salt\n> Less', 'callout=tip(title(Salt)p(Less))'],
+    ['> [!NOTE]-', 'callout=note(title(Note))'],
+    ['==a== %%no%%$x^2$ for $5 or $6', 'p(mark(a) math=x^2($x^2$) for $5 or $6)'],
+    ['%%\na\n\nb\n%%\nc', 'p(c)'],
+    ['![[A#B]] [[A|b]] `[[c]]`', 'p(embed=A#B(A › B) link=A(b) code([[c]]))'],
+    ['https://a.example plan.md', 'p(link=https://a.example(https://a.example) plan.md)'],
+    ['a[^1]\n\n[^1]: word', 'p(afootnote_ref=1())footnotes(footnote=1(p(word)))'],
+    ['#a/b #1 c#d <b>', 'p(hashtag=a/b(#a/b) #1 c#d <b>)'],
+    ['a\n\n> - [ ] b\n>   - [xx] c', 'p(a)blockquote(ul(li(task=2(b)ul(li(task=3(c))))))'],
+  ]) {
+    assert.equal(notes.parseMarkdown(source).map(outline).join(''), expected);
+  }
+  const blocks = notes.parseMarkdown('## A\na\n### B\nb ^x\n## C');
+  assert.deepEqual(['a', '^x'].map((name) => notes.sectionOf(blocks, name).length), [4, 1]);
+});
+
+test('an excerpt has labels, and no markup or pictures', () => {
+  const text = '# T\nA [[Core plugins|core plugin]].![IMG\\_1.jpg](a.jpg)\n- [x] **b**c';
+  assert.equal(notes.excerpt(text, 'T'), 'A core plugin. bc');
+});
+
+test('edits of the source leave code and other lines alone', () => {
+  const text = '```\n[[a]] #no\n```\n- [xx] [[a|b]] ![c](a) `[[a]]` [[d]] #yes';
+  assert.deepEqual(notes.tagsIn(text), ['yes']);
+  assert.equal(replace(text, notes.setTask(text, 3, false)), text.replace('xx', ' '));
+  assert.equal(replace(text, notes.removeLinks(text, (name) => name === 'a')), text.replace('[[a|b]] ![c](a)', ' '));
+});
+
+test('links prefer near files, ignore case, know aliases and stay in their space', () => {
+  const index = indexOf({
+    top: { path: 'Soup.md' },
+    near: { path: 'a/Soup.md', properties: { aliases: ['Broth'] } },
+    titled: { title: 'Either/or' },
+    shared: { title: 'Trip', space: 's' },
+  });
+  const names = ['soup', '../Soup.md', 'broth', 'either/or', 'Trip', 'b/Soup'];
+  const resolve = (from) => names.map((name) => index.resolve(from, name)?.path ?? '-').join(' ');
+  assert.equal(resolve({ file: 'a/x.md' }), 'near top near titled shared -');
+  assert.equal(resolve({ file: '', space: 's' }), '- - - - shared -');
+});
+
+test('retargeted links keep their headings and labels', () => {
+  const index = indexOf({ stew: { path: 'b/Hot stew.md', properties: { aliases: 'Broth' } } });
+  const text = '[[soup#Salt|it]] [x](Soup.md#salt) [[soup\\|y]] [[Broth]]';
+  const changes = index.retarget({ file: 'a/x.md' }, text, ['soup', 'Soup.md', 'Broth'], index.entries[0]);
+  assert.equal(replace(text, changes), '[[Hot stew#Salt|it]] [x](../b/Hot%20stew.md#salt) [[Hot stew\\|y]] [[Broth]]');
+});
+
+test('folders and tags nest, and titles sort as in a dictionary', () => {
+  const { entries } = indexOf([
+    { title: 'Work' }, { title: 'Éclair', body: '#Food/cake' }, { title: 'apple', tags: ['food'] },
+    { title: 'Zoo', pinned: true }, { path: 'a/b/c.md' }, { path: 'a/d.md' },
+  ]);
+  const list = (view) => Object.values(notes.contentsOf(entries, view)).flat().map((it) => it.title ?? `${it.name} ${it.size}`);
+  assert.deepEqual(list({ folder: '' }), ['a 2', 'Zoo', 'apple', 'Éclair', 'Work']);
+  assert.deepEqual(list({ tag: 'Food' }), ['food/cake 1', 'apple', 'Éclair']);
+});
+
+test('editing a property keeps the bytes of the others', () => {
+  const front = "---\r\na:   '1' # why\r\nb:\r\n- x\r\nempty:\r\nc: 007\r\n---\r\n";
+  assert.equal(notes.withProperty(front, 'b', undefined), front.replace('b:\r\n- x\r\n', ''));
+  assert.equal(notes.withProperty(front, 'empty', '[[A]]'), front.replace('empty:', 'empty: "[[A]]"'));
+  assert.equal(notes.withProperty('', 'a', 1), '---\na: 1\n---\n');
+  assert.throws(() => notes.withProperty('+++\na = 1\n+++\n', 'a', 2), /in the file/);
+});
+
+test('an edit whose response was lost is applied exactly once', () => {
+  for (const stored of ['green tea\n', 'green tea\neggs']) {
+    const buffer = new TextBuffer('tea\n');
+    buffer.type(difference('tea\n', 'tea\neggs'));
+    buffer.send();
+    buffer.type(difference('tea\neggs', 'tea\neggs, jam'));
+    const resumed = TextBuffer.fromJSON(JSON.parse(JSON.stringify(buffer)));
+    resumed.receive(stored);
+    assert.equal(resumed.send().text, 'green tea\neggs, jam');
+  }
+});
+
+test('two replacements of one word both stay, and are reported', () => {
+  const buffer = new TextBuffer('at 9am.');
+  buffer.type(difference('at 9am.', 'at 8am.'));
+  assert.deepEqual([buffer.receive('at 10am.').overlaps, buffer.text], [true, 'at 8am10am.']);
+});
+
+test('the editor, the buffer and the stored text agree after random edits', () => {
+  let seed = 1;
+  const random = (below) => (seed = (seed * 48271) % 2147483647) % below;
+  const edit = (text) => {
+    const { length } = [...text];
+    const at = random(length + 1);
+    return [{ at, delete: Math.min(random(3), length - at), insert: ['a', ' b', '😀', '😁\n', ''][random(5)] }];
+  };
+  for (let run = 0; run < 60; run += 1) {
+    const withEnds = (text) => (run % 2 ? text.replaceAll('\n', '\r\n') : text);
+    let shown = 'one\ntwo 😀\n';
+    let stored = withEnds(shown);
+    const buffer = new TextBuffer(stored);
+    for (let step = 0; step < 20; step += 1) {
+      const typed = notes.fromSplices(shown, edit(shown));
+      buffer.type(typed);
+      shown = apply(typed, shown);
+      if (random(2)) {
+        stored = splice(stored, buffer.send().splices);
+        buffer.confirm();
+        assert.equal(normalize(stored), shown);
+      }
+      const theirs = edit(normalize(stored));
+      stored = withEnds(splice(normalize(stored), theirs));
+      shown = apply(buffer.receive(stored, random(2) ? theirs : undefined).changes, shown);
+      assert.equal(buffer.text, shown);
+    }
+  }
+});
