@@ -1,0 +1,73 @@
+// Loads and saves contacts, events and bookmarks, privately and in spaces.
+
+import { useLive } from '../hooks/load.ts';
+import { usePod } from '../hooks/pod.ts';
+import { OWN_APP } from '../model/documents.js';
+import { hasCode } from '../model/error.js';
+import { baseName } from '../model/format.js';
+import { fieldsOf } from '../model/values.js';
+import { type Place, fromPlaces } from '../share/places.ts';
+import type { Backend, Fields } from '../types.js';
+import { href } from '../ui/route.js';
+import { timestamp, withoutBlanks } from './fields.ts';
+
+export interface Item {
+  id: string;
+  path: string;
+  fields: Fields;
+  conflicts?: number;
+  space?: string;
+  place: Place;
+}
+
+export function useItems(collection: string) {
+  const { backend } = usePod();
+  const load = async (place: Place) => {
+    const { documents } = await place.backend.call('data.query', { collection });
+    return documents.map(({ path, fields, conflicts }) => ({
+      id: baseName(path),
+      path,
+      fields: fieldsOf(fields),
+      conflicts,
+      space: place.space?.id,
+    }));
+  };
+  return useLive(() => fromPlaces(backend, load), [backend, collection]);
+}
+
+export const keyOf = ({ space = '', id }: Item) => `${space}/${id}`;
+
+export const refOf = ({ path }: Item) => ({ app: OWN_APP, path });
+
+/** An address without the parameters that are empty. */
+export function link(screen: string, params: Record<string, string | undefined>) {
+  const given = Object.entries(params).filter((pair): pair is [string, string] => !!pair[1]);
+  return href(screen, given.length > 0 ? Object.fromEntries(given) : undefined);
+}
+
+/** The item that an address names. It is also found after it moved to or from a space. */
+export function chosenItem(items: Item[], params: URLSearchParams): Item | undefined {
+  const named = items.filter(({ id }) => id === params.get('id'));
+  return named.find(({ space = null }) => space === params.get('space')) ?? named[0];
+}
+
+export async function createItem(backend: Backend, path: string, fields: Fields) {
+  const modifiedAt = timestamp(Date.now());
+  await backend.call('data.set', { path, fields: withoutBlanks({ ...fields, modifiedAt }) });
+}
+
+/**
+ * Merges `changes` into a document that was loaded as `base`. A blank value removes its field.
+ * If that would overwrite other edits, it writes nothing and returns the stored values.
+ */
+export async function saveChanges(backend: Backend, path: string, base: Fields, changes: Fields) {
+  const loaded = Object.fromEntries(Object.keys(changes).map((name) => [name, base[name]]));
+  const { collisions, current } = await backend
+    .call('data.save', { path, base: loaded, fields: withoutBlanks(changes) })
+    .catch((error: unknown) => {
+      if (!hasCode(error, 'not-found')) throw error;
+      throw new Error('This was deleted or moved while you edited it. Look for it in Trash.');
+    });
+  if (collisions.length === 0) return undefined;
+  return Object.fromEntries(collisions.map((name) => [name, fieldsOf(current)[name]]));
+}
