@@ -1,6 +1,10 @@
 // The screens for the user's content, which the desktop console and the phone app share.
 
+import { Bookmarks } from './bookmarks/screen.tsx';
+import { Calendar } from './calendar/screen.tsx';
 import { Conflicts } from './conflicts/screen.tsx';
+import { Contacts } from './contacts/screen.tsx';
+import { Files } from './files/screen.tsx';
 import { Notes } from './notes/screen.tsx';
 import { spaces } from './screens/spaces.js';
 import { ConflictCount } from './shell/navigation.tsx';
@@ -9,6 +13,10 @@ import type { Screen } from './types.js';
 
 export const CONTENT_SCREENS: Screen[] = [
   { id: 'notes', title: 'Notes', component: Notes, needs: 'text.edit' },
+  { id: 'files', title: 'Files', component: Files, needs: 'files.list' },
+  { id: 'contacts', title: 'Contacts', component: Contacts, needs: 'data.save' },
+  { id: 'calendar', title: 'Calendar', component: Calendar, needs: 'data.save' },
+  { id: 'bookmarks', title: 'Bookmarks', component: Bookmarks, needs: 'data.save' },
   { id: 'spaces', title: 'Spaces', render: spaces, needs: 'space.list' },
   {
     id: 'conflicts',

@@ -35,6 +35,12 @@ export type Methods = {
   'console.diff': { request: { before: string; after: string }; answer: DiffPart[]; event: never };
   'console.qr': { request: { text: string }; answer: { svg: string }; event: never };
   'console.storage': { request: object; answer: { attachment_bytes: number }; event: never };
+  'console.folder.pick': { request: object; answer: { dir: string | null }; event: never };
+  'console.folder.add': {
+    request: Api['FolderAddRequest'] & { space?: string };
+    answer: Api['FolderAddAnswer'];
+    event: never;
+  };
   'console.export': { request: { to: string }; answer: { complete: boolean }; event: never };
 };
 
@@ -80,6 +86,8 @@ export interface Backend {
     read(reference: unknown, space?: string): Promise<Blob | undefined>;
     store(file: File, space?: string): Promise<{ reference: unknown }>;
   };
+  /** Present if this device has a file's contents only after viewing or pinning it. */
+  offline?: import('./files/offline.ts').OfflineFiles;
   /** The same backend, whose calls fail once the pod has switched to another identity. */
   forIdentity(id: string | undefined): Backend;
 }

@@ -2,6 +2,7 @@
 
 /** @import { Backend, Policy } from '../app/types.js' */
 /** @import { Replica } from './replica.js' */
+import { OfflineFiles } from '../app/files/offline.ts';
 import { diffWordsWithSpace } from 'diff';
 import { statusReader } from './status.js';
 
@@ -24,12 +25,14 @@ export async function replicaBackend(replica) {
       return {};
     },
   };
+  const offline = new OfflineFiles(() => backend);
   /** @type {Backend} */
   const backend = {
     methods: new Set([...forwarded, ...Object.keys(own)]),
     policies,
     importKinds: [],
-    attachments: replica,
+    attachments: offline.keeping(replica),
+    offline,
     async call(method, request, { onEvent, onWarning } = {}) {
       if (!(method in own)) return replica.ask(method, JSON.stringify(request), onWarning);
       return own[method](/** @type {never} */ (request), onEvent);

@@ -36,7 +36,9 @@ async function start() {
   if (hasInvite()) return showJoin({ link: location.href, replica });
   if (!replica) return fill(root, welcome(link));
   const backend = await replicaBackend(replica);
-  startShell(root, backend, new Monitor(backend, await backend.call('status', {})), layoutFor(replica));
+  const monitor = new Monitor(backend, await backend.call('status', {}));
+  startShell(root, backend, monitor, layoutFor(replica));
+  backend.offline?.follow(monitor);
   // Any site can open a link, and linking would copy this device's documents to its identity.
   if (link) toast('Code ignored: this device is already set up');
 }

@@ -3,6 +3,7 @@
 /** @import { Api, Context, Transfer } from '../types.js' */
 /** @import { Dialog } from '../ui/dialog.js' */
 /** @import { Picked } from '../ui/files.js' */
+import { chooseDestination } from '../files/upload.tsx';
 import { OWN_APP } from '../model/documents.js';
 import { capitalize, count, size } from '../model/format.js';
 import { fieldsOf, summary as valueSummary, titleOf } from '../model/values.js';
@@ -18,6 +19,14 @@ import { importOptions } from './import-options.js';
 const PARALLEL_UPLOADS = 4;
 
 const CELLS_SHOWN = 8;
+
+/** The collections that have a screen of their own. */
+const SCREENS = new Map([
+  ['notes', 'notes'],
+  ['contacts', 'contacts'],
+  ['events', 'calendar'],
+  ['bookmarks', 'bookmarks'],
+]);
 
 /** @type {Record<string, string>} */
 const KIND_NAMES = {
@@ -47,7 +56,7 @@ export async function importFiles(context, picked) {
   modal.signal.addEventListener('abort', transfer.discard);
   try {
     await upload(modal, transfer, files);
-    configure(context, modal, `${transfer.id}/${root}`);
+    configure(context, modal, `${transfer.id}/${root}`, picked);
   } catch (error) {
     modal.finish(errorNotice(error));
   }
@@ -55,9 +64,9 @@ export async function importFiles(context, picked) {
 
 /**
  * Shows the format and options, and a preview that follows them.
- * @type {(context: Context, modal: Dialog, path: string) => void}
+ * @type {(context: Context, modal: Dialog, path: string, picked: Picked[]) => void}
  */
-function configure(context, modal, path) {
+function configure(context, modal, path, picked) {
   const kinds = context.backend.importKinds;
   const format = select(
     kinds.map((kind) => [kind, kindName(kind)]),
@@ -73,7 +82,11 @@ function configure(context, modal, path) {
     const signal = AbortSignal.any([modal.signal, running.signal]);
     options.showFor(kinds[format.selectedIndex]);
     const request = options.request(kinds[format.selectedIndex], path);
-    const planned = await context.backend.call('import.preview', request, { signal });
+    const planning = context.backend.call('import.preview', request, { signal });
+    const planned = await planning.catch((error) => {
+      if (request.source.kind !== 'auto' || !/no supported format/.test(error.message)) throw error;
+    });
+    if (!planned) return offerFiles(context, modal, picked);
     format.value = request.source.kind = planned.kind;
     options.showFor(planned.kind, planned.sample);
     return preview(context, modal, request, planned);
@@ -85,6 +98,16 @@ function configure(context, modal, path) {
   format.focus();
   refresh();
 }
+
+/** @type {(context: Context, modal: Dialog, picked: Picked[]) => Node} */
+const offerFiles = (context, modal, picked) =>
+  h(
+    'div.stack',
+    notice('plain', 'No format to import was found. Photos and other documents belong in Files.'),
+    button('Add to Files', () => chooseDestination(context, picked).then(modal.close), {
+      kind: 'primary',
+    }),
+  );
 
 /** @type {(modal: Dialog, transfer: Transfer, files: Picked[]) => Promise<void>} */
 async function upload(modal, transfer, files) {
@@ -145,7 +168,8 @@ function preview({ backend, monitor }, modal, request, plan) {
       },
     );
     const { collection } = result;
-    const target = collection === 'notes' ? href('notes') : href('data', { app: OWN_APP, collection });
+    const screen = SCREENS.get(collection);
+    const target = screen ? href(screen) : href('data', { app: OWN_APP, collection });
     await monitor.refresh();
     modal.finish(
       notice(

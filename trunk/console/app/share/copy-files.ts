@@ -1,10 +1,9 @@
 // Copies files into a space, one part at a time. Repeating a copy resumes it.
 
+import { type Entry, listEntries } from '../files/contents.ts';
 import { hasCode } from '../model/error.js';
 import { baseName } from '../model/format.js';
-import type { Backend, Methods } from '../types.js';
-
-type Entry = Methods['files.stat']['answer'];
+import type { Backend } from '../types.js';
 
 export interface FileSelection {
   folder: string;
@@ -22,7 +21,7 @@ export async function selectFiles(backend: Backend, folder: string, path = '') {
   const info = folders.find(({ id, name }) => folder === id || folder === name);
   const top = path ? await backend.call('files.stat', { folder, path }) : undefined;
   const isFile = top !== undefined && top.kind !== 'directory';
-  const all = (isFile ? [top] : await listAll(backend, folder, path))
+  const all = (isFile ? [top] : await listEntries({ backend, id: folder }, path, true))
     .filter(({ kind }) => kind !== 'directory')
     .map((entry) => ({
       entry,
@@ -32,17 +31,6 @@ export async function selectFiles(backend: Backend, folder: string, path = '') {
   const target = isFile ? 'Shared files' : baseName(path) || (info?.name ?? folder);
   const hasNotes = !isFile && Boolean(info?.notes);
   return { folder, target, files, omitted: all.length - files.length, hasNotes };
-}
-
-async function listAll(backend: Backend, folder: string, path: string) {
-  const entries: Entry[] = [];
-  let after: string | null | undefined;
-  do {
-    const page = await backend.call('files.list', { folder, path, recursive: true, after });
-    entries.push(...page.entries);
-    after = page.next;
-  } while (after);
-  return entries;
 }
 
 /** Never replaces a file: different contents under a name in use get another name. */

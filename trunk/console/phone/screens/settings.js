@@ -2,8 +2,12 @@
 
 /** @import { Context } from '../../app/types.js' */
 /** @import { Replica } from '../replica.js' */
+import { createElement } from 'preact';
+import { mount } from '../../app/components/bridge.tsx';
+import { OfflineCard } from '../../app/files/offline-controls.tsx';
 import { trustNotice } from '../../app/flows/link.js';
 import { size } from '../../app/model/format.js';
+import { eraseFormDrafts } from '../../app/records/editor.tsx';
 import { card, notice, page, row } from '../../app/ui/blocks.js';
 import { button, formDialog } from '../../app/ui/controls.js';
 import { h } from '../../app/ui/dom.js';
@@ -25,6 +29,7 @@ export function settings(context, replica) {
     'Manage devices, imports and backups on your computer.',
     card('This device', live(context, load, storageRows, 'status')),
     isGuest(context.monitor.status) && guestCard(),
+    mount(context, createElement(OfflineCard, {})),
     trustNotice(location.host),
     button('Erase this device', () => confirmErase(context, replica), { icon: 'trash' }),
   );
@@ -54,7 +59,7 @@ async function protect() {
 }
 
 /** @type {(context: Context, replica: Replica) => Promise<void>} */
-async function confirmErase({ monitor }, replica) {
+async function confirmErase({ backend, monitor }, replica) {
   await monitor.refresh();
   const unsent = unsentText(monitor.status);
   const text = [
@@ -72,6 +77,8 @@ async function confirmErase({ monitor }, replica) {
   const body = isGuest(monitor.status) ? notice('warn', guestText) : text;
   formDialog('Erase this device?', { submit: 'Erase', kind: 'danger' }, body, async () => {
     await replica.erase();
+    await backend.offline?.erase();
+    eraseFormDrafts();
     history.replaceState(null, '', '#/');
     location.reload();
   });

@@ -1,0 +1,87 @@
+// Creates folders, and syncs them with a directory of this computer.
+
+import { useState } from 'preact/hooks';
+import { ErrorNotice, Loaded, Notice } from '../components/blocks.tsx';
+import { Form } from '../components/controls.tsx';
+import { openDialog } from '../components/dialog.tsx';
+import { useLoad } from '../hooks/load.ts';
+import { usePod } from '../hooks/pod.ts';
+import { count, size } from '../model/format.js';
+import { Check } from '../records/editor.tsx';
+import { everyoneIn } from '../share/people.ts';
+import type { Context, Methods } from '../types.js';
+import { askName } from './actions.tsx';
+import { type Folder, folderLink } from './folder.ts';
+
+export function newFolder(context: Context) {
+  askName(context, { title: 'New folder', submit: 'Create' }, async (name) =>
+    folderLink(await context.backend.call('files.create', { name })),
+  );
+}
+
+/** Without `folder`, the directory's name decides which folder it creates or joins. */
+export function syncFolder(context: Context, folder?: Folder) {
+  openDialog(context, 'Sync a folder', (close) => <Pick folder={folder} close={close} />);
+}
+
+type Props = { folder?: Folder; close: () => void };
+
+function Pick(props: Props) {
+  const { backend } = usePod();
+  const { value, error } = useLoad(async (signal) => {
+    const { dir } = await backend.call('console.folder.pick', {}, { signal });
+    if (!dir) props.close();
+    return dir;
+  }, []);
+  if (error) return <ErrorNotice error={error} />;
+  if (value) return <Confirm {...props} dir={value} />;
+  return <p role="status">Choose a folder in the window that opened. It may be behind this one.</p>;
+}
+
+function Confirm({ dir, folder, close }: Props & { dir: string }) {
+  const { backend, monitor } = usePod();
+  const [notes, setNotes] = useState(folder?.notes ?? false);
+  const request = { dir, notes, name: folder?.name, space: folder?.space };
+  const plan = useLoad(
+    (signal) => backend.call('console.folder.add', { ...request, dry_run: true }, { signal }),
+    [notes],
+  );
+  const add = async () => {
+    const { id } = (await backend.call('console.folder.add', request)).folder;
+    await monitor.refresh();
+    location.assign(folderLink({ id, space: folder?.space }));
+    close();
+  };
+  const space = folder?.place.space;
+  return (
+    <>
+      <strong>{dir}</strong>
+      {!folder && <Check label="Show its Markdown files in Notes" value={notes} set={setNotes} />}
+      {space && <Notice tone="warn">Its files become visible to {everyoneIn(space)}.</Notice>}
+      <Loaded state={plan}>
+        {(planned) => (
+          <Form submit="Start syncing" onSubmit={add} onCancel={close}>
+            <ul>
+              {effects(planned).map((text) => (
+                <li key={text}>{text}</li>
+              ))}
+            </ul>
+          </Form>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function effects({ joined, folder, preview: plan }: Methods['folder.add']['answer']) {
+  const files = (number: number) => count(number, 'file');
+  return [
+    joined && `Joins the folder “${folder.name}”`,
+    plan?.upload && `Adds ${files(plan.upload)} (${size(plan.upload_bytes)}) to Rhizome`,
+    plan?.download && `Writes ${files(plan.download)} (${size(plan.download_bytes)}) to this disk`,
+    plan?.stale && `Updates ${files(plan.stale)} on this disk`,
+    plan?.conflicts && `Keeps both versions of ${files(plan.conflicts)}`,
+    plan?.deleted && `Asks you about ${files(plan.deleted)} deleted elsewhere`,
+    'Syncs later changes and deletions in both directions',
+  ].filter((text) => typeof text === 'string');
+}

@@ -1,0 +1,100 @@
+// Lists, reads and writes the files of a synced folder.
+
+import { CHUNK_BYTES, fromBase64 } from '../../../../sdk/js/src/attachments.js';
+import { base64 } from '../../../../sdk/js/src/values.js';
+import { hasCode } from '../model/error.js';
+import { size } from '../model/format.js';
+import type { Backend, Methods } from '../types.js';
+import { numbered } from './names.ts';
+
+export type Entry = Methods['files.stat']['answer'];
+
+export interface FolderRef {
+  id: string;
+  space?: string;
+  /** Serves the folder's space. */
+  backend: Backend;
+}
+
+/** A replica in a browser holds its uploads in memory. */
+const BROWSER_UPLOAD_BYTES_MAX = 100e6;
+
+/** Browsers may fail to assemble a larger download. */
+const READ_BYTES_MAX = 2e9;
+
+/** The most names that an upload tries. Phone cameras give every photo the same one. */
+const NAMES_MAX = 1000;
+
+export async function listEntries({ backend, id }: FolderRef, path: string, recursive = false) {
+  const all: Entry[] = [];
+  let after: string | null | undefined;
+  do {
+    const page = await backend.call('files.list', { folder: id, path, recursive, after });
+    all.push(...page.entries);
+    after = page.next;
+  } while (after);
+  return all;
+}
+
+/** Names cached contents. A space's members can claim any hash, so each space has its own keys. */
+export const contentKey = ({ space = '' }: FolderRef, { sha256 }: Entry) => `${space}/${sha256}`;
+
+/** Reads a file that the user opens. The phone keeps it for offline use. */
+export function openFile(folder: FolderRef, entry: Entry, signal?: AbortSignal) {
+  const fetch = () => fetchFile(folder, entry, signal);
+  return folder.backend.offline?.through(contentKey(folder, entry), fetch) ?? fetch();
+}
+
+export async function fetchFile({ backend, id }: FolderRef, entry: Entry, signal?: AbortSignal) {
+  if (entry.bytes > READ_BYTES_MAX) {
+    throw new Error(`This file is larger than ${size(READ_BYTES_MAX)}. Sync its folder to get it.`);
+  }
+  const chunks: Blob[] = [];
+  for (let offset: number | null | undefined = 0; typeof offset === 'number'; ) {
+    signal?.throwIfAborted();
+    const chunk: Methods['files.read']['answer'] = await backend
+      .call('files.read', { folder: id, version: entry.version, offset }, { signal })
+      .catch((cause: unknown) => {
+        if (!backend.offline || !hasCode(cause, 'unavailable')) throw cause;
+        throw new Error('This file is not saved here, and no connected device has it.', { cause });
+      });
+    chunks.push(new Blob([fromBase64(chunk.data)]));
+    offset = chunk.next;
+  }
+  return new Blob(chunks);
+}
+
+interface Upload {
+  path: string;
+  file: File;
+  /** The version to replace. Without it, a taken name gets a number. */
+  base?: string;
+  signal?: AbortSignal;
+  onProgress?(bytes: number): void;
+}
+
+export async function uploadFile({ backend, id: folder }: FolderRef, upload: Upload) {
+  const { path, file, base, signal, onProgress } = upload;
+  if (backend.attachments && file.size > BROWSER_UPLOAD_BYTES_MAX) {
+    throw new Error(`It is larger than ${size(BROWSER_UPLOAD_BYTES_MAX)}. Add it on a computer.`);
+  }
+  const parts: string[] = [];
+  const nextChunk = async () => {
+    signal?.throwIfAborted();
+    const offset = parts.length * CHUNK_BYTES;
+    onProgress?.(offset);
+    return base64(new Uint8Array(await file.slice(offset, offset + CHUNK_BYTES).arrayBuffer()));
+  };
+  while ((parts.length + 1) * CHUNK_BYTES < file.size) {
+    parts.push((await backend.call('files.upload', { folder, data: await nextChunk() })).part);
+  }
+  const request = { folder, base, parts, data: await nextChunk(), mtime_ms: file.lastModified };
+  for (let number = 1; ; number += 1) {
+    signal?.throwIfAborted();
+    try {
+      return await backend.call('files.put', { ...request, path: numbered(path, number) });
+    } catch (error) {
+      if (base || number === NAMES_MAX || !hasCode(error, 'already-exists')) throw error;
+    }
+  }
+}

@@ -1,0 +1,41 @@
+// File names, and the types that the console can show.
+
+export type Media = { kind: 'image' | 'video' | 'audio'; type: string };
+
+const TYPES = new Map(
+  Object.entries({
+    'image/jpeg': 'jpg jpeg',
+    'image/png': 'png',
+    'image/gif': 'gif',
+    'image/webp': 'webp',
+    'image/avif': 'avif',
+    'image/heic': 'heic heif',
+    'image/bmp': 'bmp',
+    'image/svg+xml': 'svg',
+    'video/mp4': 'mp4 m4v mov',
+    'video/webm': 'webm',
+    'audio/mpeg': 'mp3',
+    'audio/mp4': 'm4a',
+    'audio/ogg': 'ogg opus',
+    'audio/wav': 'wav',
+    'audio/flac': 'flac',
+  }).flatMap(([type, endings]) => endings.split(' ').map((ending) => [ending, type] as const)),
+);
+
+export const extension = (path: string) => /[^/]\.([^./]+)$/.exec(path)?.[1] ?? '';
+
+export function mediaOf(path: string): Media | undefined {
+  const type = TYPES.get(extension(path).toLowerCase());
+  return type ? { kind: type.split('/')[0] as Media['kind'], type } : undefined;
+}
+
+export const joinPath = (...parts: string[]) => parts.filter(Boolean).join('/');
+
+export const parentOf = (path: string) => path.split('/').slice(0, -1).join('/');
+
+/** `a.jpg`, `a (2).jpg`, and so on. */
+export function numbered(path: string, number: number) {
+  if (number === 1) return path;
+  const ending = extension(path) && `.${extension(path)}`;
+  return `${path.slice(0, path.length - ending.length)} (${number})${ending}`;
+}

@@ -1,0 +1,144 @@
+// Uploads: dropping files, choosing their folder, progress and failures.
+
+import { useState } from 'preact/hooks';
+import { Notice } from '../components/blocks.tsx';
+import { Button, Form } from '../components/controls.tsx';
+import { openDialog } from '../components/dialog.tsx';
+import { useLoad } from '../hooks/load.ts';
+import { useAbortable, usePod } from '../hooks/pod.ts';
+import { baseName, count } from '../model/format.js';
+import { Input, Select } from '../records/editor.tsx';
+import { fromPlaces } from '../share/places.ts';
+import type { Context } from '../types.js';
+import { showError } from '../ui/controls.js';
+import { toast } from '../ui/dialog.js';
+import { type Picked, droppedFiles } from '../ui/files.js';
+import { type FolderRef, uploadFile } from './contents.ts';
+import { type Folder, folderLink, foldersIn } from './folder.ts';
+import { joinPath, mediaOf } from './names.ts';
+
+/** Takes the files that are dropped anywhere on the page. */
+export function useDrop(take: (picked: Picked[]) => unknown) {
+  useAbortable((signal) => {
+    const handle = (event: DragEvent) => {
+      if (!event.dataTransfer?.types.includes('Files')) return;
+      event.preventDefault();
+      if (event.type === 'drop') droppedFiles(event.dataTransfer).then(take).catch(showError);
+    };
+    addEventListener('dragover', handle, { signal });
+    addEventListener('drop', handle, { signal });
+  }, []);
+}
+
+export async function chooseDestination(context: Context, picked: Picked[]) {
+  if (picked.length === 0) return;
+  const { items } = await fromPlaces(context.backend, foldersIn);
+  const folders = items.filter(({ place }) => place.writable);
+  openDialog(context, `Upload ${count(picked.length, 'file')}`, (close) => (
+    <Destination {...{ folders, picked, close }} />
+  ));
+}
+
+type DestinationProps = { folders: Folder[]; picked: Picked[]; close: () => void };
+
+function Destination({ folders, picked, close }: DestinationProps) {
+  const context = usePod();
+  const { backend } = context;
+  const [name, setName] = useState(picked.every((it) => mediaOf(it.path)) ? 'Photos' : 'Documents');
+  const [index, setIndex] = useState(folders.findIndex((it) => !it.space && it.name === name));
+  const options = folders.map(({ name: text, place: { space } }, at): [string, string] => [
+    String(at),
+    space ? `${text} (shared with ${space.name})` : text,
+  ]);
+  const start = async () => {
+    const folder = folders[index] ?? { ...(await backend.call('files.create', { name })), backend };
+    await context.monitor.refresh();
+    close();
+    location.assign(folderLink(folder));
+    upload(context, folder, '', picked);
+  };
+  return (
+    <Form submit="Upload" onSubmit={start} onCancel={close}>
+      <Select
+        label="Folder"
+        options={[...options, ['-1', 'A new folder']]}
+        value={String(index)}
+        set={(value) => setIndex(Number(value))}
+      />
+      {index < 0 && <Input label="Name" required value={name} set={setName} />}
+    </Form>
+  );
+}
+
+type Job = { folder: FolderRef; files: Picked[]; isRunning: boolean };
+
+export function upload(context: Context, folder: FolderRef, directory: string, picked: Picked[]) {
+  if (picked.length === 0) return;
+  const files = picked.map((it) => ({ ...it, path: joinPath(directory, it.path).normalize() }));
+  const job = { folder, files, isRunning: true };
+  openDialog(context, 'Upload', (close) => <Progress job={job} close={close} />, {
+    hasEdits: () => job.isRunning,
+  });
+}
+
+function Progress({ job, close }: { job: Job; close: () => void }) {
+  const context = usePod();
+  const [done, setDone] = useState(0);
+  const total = job.files.length;
+  const { value: report } = useLoad(async (signal) => {
+    const result = await uploadAll(job, signal, setDone);
+    job.isRunning = false;
+    await context.monitor.refresh();
+    if (result.remarks.length > 0 || signal.aborted) return result;
+    close();
+    toast(`Uploaded ${count(total, 'file')}`);
+    return undefined;
+  }, []);
+  if (!report) {
+    return (
+      <div class="progress">
+        {`File ${Math.floor(done) + 1} of ${total}`}
+        <progress aria-label="Upload" value={done} max={total} />
+        <Button onClick={close}>Stop</Button>
+      </div>
+    );
+  }
+  const { failed, remarks } = report;
+  const retry = () => {
+    close();
+    upload(context, job.folder, '', failed);
+  };
+  return (
+    <>
+      <Notice tone={failed.length > 0 ? 'bad' : 'good'}>
+        {`Uploaded ${total - failed.length} of ${count(total, 'file')}.`}
+      </Notice>
+      <ul>
+        {remarks.map((text, index) => (
+          <li key={index}>{text}</li>
+        ))}
+      </ul>
+      <div class="actions end">
+        {failed.length > 0 && <Button onClick={retry}>Try again</Button>}
+        <Button onClick={close}>Done</Button>
+      </div>
+    </>
+  );
+}
+
+/** One file's failure does not stop the others. */
+async function uploadAll({ folder, files }: Job, signal: AbortSignal, show: (at: number) => void) {
+  const failed: Picked[] = [];
+  const remarks: string[] = [];
+  for (const [index, { path, file }] of files.entries()) {
+    const onProgress = (bytes: number) => show(index + bytes / Math.max(file.size, 1));
+    try {
+      const saved = (await uploadFile(folder, { path, file, signal, onProgress })).path;
+      if (saved !== path) remarks.push(`${path} exists, so yours is named ${baseName(saved)}.`);
+    } catch (error) {
+      failed.push({ path, file });
+      remarks.push(`${path}: ${error instanceof Error ? error.message : error}`);
+    }
+  }
+  return { failed, remarks };
+}

@@ -1,0 +1,223 @@
+// Contacts, Calendar, Bookmarks and Files in a browser, checked against the export and the disk.
+
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { chmod, readFile, readdir } from 'node:fs/promises';
+import { delimiter, join } from 'node:path';
+import { test } from 'node:test';
+import { DESKTOP, Tab, skip } from './browser.js';
+import { buildApp, skip as skipHttps, startHost } from './host.js';
+import { approve, launchFor, newPhone, restart } from './phone.js';
+import { Pod, ROOT, folderWith, until } from './pod.js';
+
+const SAMPLES = join(ROOT, 'trunk/import/tests/spec/import');
+const PICTURE = await readFile(join(ROOT, 'trunk/console/phone/icon.png'));
+const SVG = `<svg xmlns="http://www.w3.org/2000/svg" width="90" height="90">
+  <script>localStorage.ran = 1</script><circle cx="45" cy="45" r="30"/></svg>`;
+
+const file = (name, content) => ({ name, mimeType: 'text/plain', buffer: Buffer.from(content) });
+const open = (tab, name) => tab.top.getByRole('link', { name }).first().click();
+const closed = (tab) => tab.page.locator('dialog').first().waitFor({ state: 'detached' });
+const decoded = (locator) => locator.evaluate((image) => image.decode());
+
+test('content is edited in the console', { skip: skip || skipHttps }, async (t) => {
+  const dir = await folderWith('Stuff', { 'plan.txt': 'First', 'a.png': PICTURE, 'b.svg': SVG });
+  await answerFolderDialog(dir);
+  const [host, pod] = [await startHost(t, await buildApp()), await Pod.withIdentity(t)];
+  for (const kind of ['contacts', 'calendar', 'bookmarks']) {
+    await pod.run('import', kind, join(SAMPLES, kind, 'input'), '--yes');
+  }
+  const browser = await launchFor(t, host);
+  const tab = await Tab.blank(browser, DESKTOP, { timezoneId: 'America/New_York' });
+  tab.page.on('dialog', (dialog) => dialog.accept());
+  await tab.signIn(pod);
+  await t.test('contacts', () => editContact(tab, pod));
+  await t.test('calendar', () => editEvents(tab));
+  await t.test('bookmarks', () => addBookmark(tab));
+  await t.test('the export has the edits and keeps the rest', () => checkExport(pod));
+  await t.test('only a chosen folder syncs', () => syncFolder(tab, pod, dir));
+  await t.test('files', () => useFiles(tab, pod, dir));
+  await pod.run('peer', 'add', host.invitation);
+  const phone = await newPhone(t, browser, { 'pods.test': host.port });
+  await t.test('the phone keeps files offline', () => keepOffline(tab, phone, host, dir));
+});
+
+/** Stands in for the user at the system's folder dialog, in pods that start afterwards. */
+async function answerFolderDialog(dir) {
+  const name = process.platform === 'darwin' ? 'osascript' : 'zenity';
+  const programs = await folderWith('bin', { [name]: `#!/bin/sh\necho '${dir}'` });
+  await chmod(join(programs, name), 0o700);
+  process.env.PATH = programs + delimiter + process.env.PATH;
+}
+
+async function editContact(tab, pod) {
+  await tab.go('Contacts');
+  await tab.fill({ 'Filter contacts': 'zoe 305550' });
+  await open(tab, 'Zoë Sample');
+  assert.equal(await tab.control('+49 30 555 0100').getAttribute('href'), 'tel:+49305550100');
+  await tab.audit('contact');
+  await tab.click('Edit', 'Add phone');
+  await tab.fill({ Name: 'Zoë Miller', 'Phone 2': '555 0199', 'Job title': 'Beekeeper' });
+  await tab.page.reload();
+  await tab.click('Edit');
+  await tab.sees('unsaved changes were restored');
+  await tab.audit('contact-form');
+  const path = `contacts/${tab.page.url().split('id=')[1]}`;
+  await pod.run('data', 'update', path, 'jobTitle=Baker', 'note=Moved');
+  await tab.click('Save');
+  await tab.sees('changed while you edited it: “Baker”');
+  await tab.click('Save');
+  await closed(tab);
+  await tab.sees('555 0199');
+}
+
+async function editEvents(tab) {
+  const day = (name) => tab.top.getByRole('region', { name }).getByRole('link');
+  const visit = (query) => tab.page.goto(new URL(`#/calendar?${query}`, tab.page.url()).href);
+  await visit('day=2024-02-29');
+  assert.match(await day('February 29').innerText(), /All day\s+Order seeds/);
+  await visit('day=2024-07-01&view=agenda');
+  await day('July 15').click();
+  await tab.sees(/4:00\s–\s5:30\sAM/);
+  await tab.audit('event');
+  await tab.click('Delete', 'Only this event');
+  await closed(tab);
+  await day('July 22').click();
+  await tab.click('Edit', 'Only this event');
+  await tab.fill({ Title: 'Harvest', Time: '16:00' });
+  await tab.click('Save');
+  await closed(tab);
+  await day('July 22').getByText('Harvest').waitFor();
+  assert.equal(await day(/July/).count(), 3);
+  await tab.audit('agenda');
+  await tab.click('Month', 'New event');
+  await tab.fill({ Title: 'Fair', Date: '2024-07-04', 'End date': '2024-07-05' });
+  await tab.field('Repeat').selectOption('Every year');
+  await tab.audit('event-form');
+  await tab.field('All day').check();
+  await tab.click('Save');
+  await day('July 4').waitFor();
+  await tab.audit('month');
+}
+
+async function addBookmark(tab) {
+  await tab.go('Bookmarks');
+  await tab.click('New bookmark');
+  await tab.fill({ Address: 'javascript:f()', Title: 'Soup', Folder: 'Food / Hot' });
+  await tab.click('Save');
+  await tab.sees('Enter a web address');
+  await tab.fill({ Address: 'example.org/soup' });
+  await tab.click('Save');
+  assert.equal(await tab.control('Soup').getAttribute('href'), 'https://example.org/soup');
+  await tab.audit('bookmarks');
+}
+
+async function checkExport(pod) {
+  const to = await folderWith('export');
+  await pod.run('export', to);
+  const names = (await readdir(to, { recursive: true })).filter((it) => /(vcf|ics|html)$/.test(it));
+  const text = (await Promise.all(names.map((name) => readFile(join(to, name))))).join('');
+  const expected = [
+    ...['N:Miller;Zoë;;Dr.;', 'TEL:555 0199', 'TITLE:Beekeeper', 'NOTE:Moved', 'X-HIVES:3'],
+    ...['PHOTO;', 'TRIGGER:-PT10M', 'EXDATE:20240715T080000Z', 'DTEND;VALUE=DATE:20240706'],
+    'RECURRENCE-ID;TZID=W. Europe Standard Time:20240722T100000',
+    'DTEND;TZID=W. Europe Standard Time:20240722T173000',
+    '<H3>Hot</H3>\n<DL><p>\n<DT><A HREF="https://example.org/soup"',
+  ];
+  for (const line of expected) assert.ok(text.includes(line), `${line} is not in ${text}`);
+}
+
+async function syncFolder(tab, pod, dir) {
+  await tab.go('Files');
+  const planned = tab.page.waitForRequest(/console\.folder\.add/);
+  const [request] = await Promise.all([planned, tab.click('Sync a folder')]);
+  await tab.sees('Adds 3 files');
+  await tab.audit('sync-folder');
+  const other = { headers: request.headers(), data: { dir: await folderWith('other') } };
+  for (const url of [request.url(), request.url().replace('console.', '')]) {
+    assert.equal((await tab.page.request.post(url, other)).status(), 403);
+  }
+  await tab.click('Start syncing');
+  await tab.sees(`with ${dir}`);
+  await pod.run('folder', 'wait', 'Stuff');
+}
+
+async function useFiles(tab, pod, dir) {
+  await decoded(tab.control('a.png').locator('img'));
+  await tab.audit('files-grid');
+  await open(tab, 'b.svg');
+  await decoded(tab.top.getByAltText('b.svg'));
+  assert.equal(await tab.page.evaluate(() => localStorage.ran), undefined);
+  await tab.click('Close');
+  await open(tab, 'plan.txt');
+  await tab.click('Versions');
+  await tab.choose('Upload a new version', file('new.txt', 'Second'));
+  await tab.sees('Second');
+  await tab.click('Versions', 'View');
+  await tab.audit('file-versions');
+  await tab.click('Restore');
+  await tab.control('Rename').waitFor();
+  await tab.sees('First');
+  await tab.click('Close');
+  const large = randomBytes(1_100_000);
+  await tab.choose('Upload', file('plan.txt', large));
+  await tab.sees('yours is named plan (2).txt');
+  await tab.click('Done');
+  await open(tab, 'plan (2).txt');
+  await tab.sees('no preview above 1 MB');
+  assert.ok(large.equals(await readFile(await tab.download('Download'))));
+  await tab.click('Rename');
+  await tab.fill({ Name: 'large.bin' });
+  await tab.click('Rename');
+  await tab.control('Download').waitFor();
+  await tab.click('Close');
+  await pod.run('folder', 'wait', 'Stuff');
+  assert.ok(large.equals(await readFile(join(dir, 'large.bin'))));
+  await tab.go('Import');
+  await tab.drop(join(dir, 'a.png'));
+  await tab.click('Add to Files', 'Upload');
+  await open(tab, 'a.png');
+  await tab.click('Delete');
+  await tab.sees('restore it from Trash');
+  await tab.click('Delete');
+  await tab.sees('No files here');
+}
+
+async function keepOffline(laptop, phone, host, dir) {
+  await laptop.go('Devices');
+  await laptop.click('Link a device');
+  await phone.page.goto(await laptop.scanQrCode());
+  await phone.click('Link this device', 'Link');
+  await approve(laptop, phone);
+  const browse = async (name) => {
+    await phone.go('Files');
+    await open(phone, 'Stuff');
+    await open(phone, name);
+  };
+  await browse('a.png');
+  await decoded(phone.top.getByAltText('a.png'));
+  await phone.audit('file-preview');
+  await phone.click('Close');
+  await phone.choose('Upload', file('camera.png', Buffer.concat([PICTURE, PICTURE])));
+  await until('the upload is on disk', async () => (await readdir(dir)).includes('camera.png'));
+  await open(phone, 'large.bin');
+  await phone.field('Keep offline').check();
+  await phone.sees('Available offline');
+  await phone.click('Close');
+  await phone.go('Settings');
+  await phone.sees('Ready for offline use');
+  await host.stop();
+  await restart(phone);
+  await browse('plan.txt');
+  await phone.sees('This file is not saved here');
+  await phone.click('Close');
+  await open(phone, /^a\.png/);
+  await decoded(phone.top.getByAltText('a.png'));
+  await phone.click('Close');
+  await phone.go('Settings');
+  await phone.click('Free up space');
+  await phone.audit('offline-files');
+  await browse('large.bin');
+  const kept = await readFile(await phone.download('Download'));
+  assert.ok(kept.equals(await readFile(join(dir, 'large.bin'))));
+}
