@@ -1,6 +1,6 @@
 // Bundles the desktop console or the phone app.
 
-import { readFileSync, readdirSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -34,7 +34,8 @@ export async function bundle(entry, copied, packages = HERE) {
   const files = new Map(outputFiles.map(({ path, contents }) => [basename(path), contents]));
   for (const path of copied) files.set(basename(path), readFileSync(join(HERE, path)));
   files.set('licenses.txt', licenses(inputs));
-  return { files, sources: inputs.filter((path) => !path.includes('node_modules')) };
+  const sources = inputs.filter((path) => !path.includes('node_modules') && existsSync(path));
+  return { files, sources };
 }
 
 /**

@@ -40,7 +40,7 @@ compile() {
   [ trunk/console/node_modules/.package-lock.json -nt trunk/console/package-lock.json ] ||
     npm ci --prefix trunk/console --include=dev --ignore-scripts --no-audit
   if [ -z "$binary" ]; then
-    cargo build --locked --release -p rhizome-cli
+    RHIZOME_CONSOLE_REQUIRED=1 cargo build --locked --release -p rhizome-cli
     binary=$target/release/rhizome
   fi
 }

@@ -7,12 +7,13 @@ use axum::middleware::Next;
 use axum::response::Response;
 use rhizome_api::{ApiError, Problem};
 use rhizome_http::wire::{discard, forbidden, is_equal, refuse};
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 /// No inline or remote code, no remote content, no framing. Requiring Trusted Types while allowing
 /// no policy disables `innerHTML` and its relatives.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
-    img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; \
+    img-src 'self' data:; media-src blob:; connect-src 'self'; base-uri 'none'; form-action 'none'; \
     frame-ancestors 'none'; worker-src 'none'; require-trusted-types-for 'script'; \
     trusted-types 'none'";
 
@@ -28,11 +29,11 @@ const HEADERS: [(&str, &str); 7] = [
 
 /// Refuses other host names (DNS rebinding) and requests from other origins.
 pub(crate) async fn same_origin(
-    State(site): State<Arc<Site>>,
+    State(address): State<SocketAddr>,
     request: Request,
     next: Next,
 ) -> Response {
-    let (host, headers) = (site.address.to_string(), request.headers());
+    let (host, headers) = (address.to_string(), request.headers());
     let is_ours = headers.get(header::HOST).is_some_and(|named| *named == host)
         && headers.get(header::ORIGIN).is_none_or(|origin| *origin == format!("http://{host}"));
     let mut response = if is_ours {

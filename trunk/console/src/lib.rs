@@ -1,20 +1,27 @@
-//! The owner's web console: the static app in `app/`, and the listener that serves it.
+//! The owner's web console: the app in `app/`, and the listener that serves it.
 //!
-//! The first `console.open` binds a loopback port that serves nothing else, so no app shares the
-//! console's origin. `docs/decision/console.md` explains the design.
+//! The console has a loopback port that serves nothing else, so no app shares its origin.
+//! `docs/decision/console.md` explains the design.
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns a listener and temporary files")]
 
 mod assets;
+mod changes;
 mod diff;
 mod export;
 mod guard;
-mod markdown;
 mod methods;
+mod picker;
 mod platform;
+mod ports;
+mod restart;
 mod router;
 mod session;
+mod subscription;
 mod transfers;
+mod tunnel;
 
+use axum::Router;
+use axum::middleware::from_fn_with_state;
 use rhizome_api::console::{OpenAnswer, OpenRequest};
 use rhizome_api::{ApiError, Problem, Secret};
 use rhizome_home::clock;
@@ -32,6 +39,7 @@ use tokio::sync::OnceCell;
 struct Console {
     address: OnceCell<SocketAddr>,
     sessions: session::Sessions,
+    picker: picker::Picker,
     export_program: OnceLock<PathBuf>,
 }
 
@@ -40,6 +48,8 @@ struct Site {
     node: Node,
     address: SocketAddr,
     transfers: transfers::Transfers,
+    restart: restart::Restart,
+    tunnel: Arc<tunnel::Tunnel>,
 }
 
 impl Site {
@@ -54,12 +64,21 @@ pub fn register(features: &mut Features) {
     rhizome_node::add_methods! { features; plain ConsoleOpen => open; }
 }
 
-/// Removes the unencrypted files that a crash may have left behind.
+/// Removes the unencrypted files that a crash may have left behind. If the console was used before,
+/// starts it for open tabs and the bookmark.
 pub fn start(node: &Node) {
     if let Err(error) = std::fs::remove_dir_all(transfers_dir(node))
         && error.kind() != io::ErrorKind::NotFound
     {
         tracing::warn!(%error, "cannot remove the console's temporary files");
+    }
+    if restart::was_used(&node.home().run_dir()) {
+        let node = node.clone();
+        node.tasks().spawn(async move {
+            if let Err(error) = address(&node).await {
+                tracing::warn!(error = error.message, "cannot start the console");
+            }
+        });
     }
 }
 
@@ -70,23 +89,51 @@ pub fn enable_export(node: &Node, program: PathBuf) {
 
 async fn open(caller: &Caller, request: OpenRequest) -> Result<OpenAnswer, ApiError> {
     let node = caller.node();
-    let console = node.state::<Console>();
-    let address = console.address.get_or_try_init(|| listen(node)).await.map_err(|error| {
+    let address = address(node).await?;
+    let sessions = &node.state::<Console>().sessions;
+    let (key, expires_ms) = sessions.issue(clock::now_ms(), request.same_user);
+    Ok(OpenAnswer { url: Secret(session::link(address, &key)), expires_ms })
+}
+
+/// Starts the listener if needed.
+async fn address(node: &Node) -> Result<SocketAddr, ApiError> {
+    assets::check()?;
+    let address = node.state::<Console>().address.get_or_try_init(|| listen(node)).await;
+    address.copied().map_err(|error| {
         ApiError::new(Problem::ADDRESS, "cannot open a port for the console").caused_by(&error)
-    })?;
-    let (key, expires_ms) = console.sessions.issue(clock::now_ms(), request.same_user);
-    Ok(OpenAnswer { url: Secret(format!("http://{address}/#key={key}")), expires_ms })
+    })
 }
 
 async fn listen(node: &Node) -> io::Result<SocketAddr> {
+    let dir = node.home().run_dir();
+    let former = restart::former_ports(&dir);
+    // These are bound first, so that the new port is none of them.
+    let mut rebound = Vec::new();
+    for &ports::Port { port, secret, .. } in &former {
+        match TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await {
+            Ok(listener) => rebound.push((listener, secret)),
+            Err(error) => tracing::info!(%error, port, "cannot bind a former console port"),
+        }
+    }
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
     let address = listener.local_addr()?;
     let transfers = transfers::Transfers::new(std::path::absolute(transfers_dir(node))?);
-    let app = router::router(Arc::new(Site { node: node.clone(), address, transfers }));
+    let restart = restart::Restart::new(dir, address, former);
+    let tunnel = Arc::new(tunnel::Tunnel::new(restart.secret()));
+    let site = Arc::new(Site { node: node.clone(), address, transfers, restart, tunnel });
+    for (listener, secret) in rebound {
+        serve(node, listener, tunnel::former_port(Arc::clone(&site), &secret))?;
+    }
+    serve(node, listener, router::router(site))?;
+    Ok(address)
+}
+
+fn serve(node: &Node, listener: TcpListener, app: Router) -> io::Result<()> {
+    let app = app.layer(from_fn_with_state(listener.local_addr()?, guard::same_origin));
     let stopping = node.clone();
     let stopped = async move { stopping.asked_to_stop().await };
     node.tasks().spawn(server::serve(listener, Callers::Local, app, stopped));
-    Ok(address)
+    Ok(())
 }
 
 fn transfers_dir(node: &Node) -> PathBuf {

@@ -1,29 +1,76 @@
 //! The methods that the owner token may call: those whose policy allows it, and the console's own.
 
-use crate::{Site, diff, export, markdown};
+use crate::{Site, changes, diff, export, session};
 use axum::body::Bytes;
-use futures_util::StreamExt;
+use axum::http::{HeaderMap, HeaderValue};
+use futures_util::stream::{self, BoxStream, StreamExt};
 use qrcode::QrCode;
 use qrcode::render::svg;
 use rhizome_api::policy::{self, Console};
-use rhizome_api::{ApiError, Envelope, Problem, schema_name};
+use rhizome_api::{ApiError, Envelope, FolderAdd, Method, Problem, schema_name};
+use rhizome_home::client::IDENTITY_HEADER;
+use rhizome_home::clock;
+use rhizome_http::owner::caller_of;
 use rhizome_node::Caller;
 use rhizome_node::identity::usage;
 use rhizome_service::methods::answer;
 use rhizome_service::reply::Reply;
 use rhizome_service::request::read_json;
+use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::task::block_in_place;
 
-const MARKDOWN: &str = "console.markdown";
 const DIFF: &str = "console.diff";
 const QR: &str = "console.qr";
 const STORAGE: &str = "console.storage";
 const EXPORT: &str = "console.export";
+const WATCH: &str = "console.watch";
+const PING: &str = "console.ping";
+const LINK: &str = "console.link";
+const FOLDER_PICK: &str = "console.folder.pick";
+const FOLDER_ADD: &str = "console.folder.add";
+
+/// A call that arrives in a subscription or through the tunnel.
+#[derive(Deserialize)]
+pub(crate) struct Call {
+    method: String,
+    /// The call fails if the pod has switched to another identity.
+    identity: Option<String>,
+    /// The request as JSON text, which keeps its numbers exact.
+    body: String,
+}
+
+impl Call {
+    pub(crate) async fn run(self, site: &Site) -> Reply {
+        let Self { method, identity, body } = self;
+        let reply = match caller_for(site, identity) {
+            Ok(caller) => call(site, caller, &method, body.into()).await,
+            Err(error) => Err(error),
+        };
+        reply.unwrap_or_else(|error| Reply::refusal(&method, &error))
+    }
+}
+
+fn caller_for(site: &Site, identity: Option<String>) -> Result<Caller, ApiError> {
+    let mut headers = HeaderMap::new();
+    if let Some(identity) = identity {
+        let value = HeaderValue::try_from(identity);
+        let value = value.map_err(|error| ApiError::from_error(Problem::USAGE, &error))?;
+        headers.insert(IDENTITY_HEADER, value);
+    }
+    caller_of(&site.node, &headers)
+}
+
+pub(crate) fn lines(reply: Reply) -> BoxStream<'static, Bytes> {
+    match reply {
+        Reply::Envelope { json, .. } => stream::iter([json]).boxed(),
+        Reply::Lines(lines) => lines,
+    }
+}
 
 pub(crate) fn names(site: &Site) -> Vec<&'static str> {
     let mut names: Vec<_> = policy::for_console().map(|(name, _)| name).collect();
-    names.extend([MARKDOWN, DIFF, QR, STORAGE]);
+    names.extend([DIFF, QR, STORAGE, WATCH, PING, LINK, FOLDER_PICK, FOLDER_ADD]);
     names.extend(site.console().export_program.get().map(|_| EXPORT));
     names
 }
@@ -44,7 +91,20 @@ pub(crate) async fn call(
         return call_with_file(site, caller, name, pointer, request).await;
     }
     let data = match (name, site.console().export_program.get()) {
-        (MARKDOWN, _) => json!(block_in_place(|| text(&request, "text").map(markdown::parse))?),
+        (WATCH, _) => return Ok(changes::watch(site.node.clone())),
+        (PING, _) => json!({}),
+        (LINK, _) => {
+            let (key, _) = site.console().sessions.issue(clock::now_ms(), false);
+            json!({ "url": session::link(site.address, &key) })
+        }
+        (FOLDER_PICK, _) => {
+            let dir = site.console().picker.pick(request["purpose"] != "backup").await?;
+            json!({ "dir": dir })
+        }
+        (FOLDER_ADD, _) => {
+            site.console().picker.check(text(&request, "dir")?)?;
+            return Ok(answer(caller, FolderAdd::NAME, request.to_string().into()).await);
+        }
         (DIFF, _) => {
             let (before, after) = (text(&request, "before")?, text(&request, "after")?);
             json!(block_in_place(|| diff::words(before, after)))

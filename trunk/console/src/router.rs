@@ -1,6 +1,6 @@
 //! The console's routes.
 
-use crate::{Site, assets, guard, methods, platform, transfers};
+use crate::{Site, assets, guard, methods, platform, subscription, transfers, tunnel};
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::{ConnectInfo, Path, Request, State};
@@ -45,6 +45,7 @@ impl IntoResponse for Refusal {
 }
 
 pub(crate) fn router(site: Arc<Site>) -> Router {
+    let tunnel = tunnel::router(Arc::clone(&site), Arc::clone(&site.tunnel));
     Router::new()
         .route(METHOD_ROUTE, post(call))
         .route("/transfers", post(create_transfer))
@@ -53,9 +54,10 @@ pub(crate) fn router(site: Arc<Site>) -> Router {
         // Applies to the routes above only.
         .route_layer(from_fn_with_state(Arc::clone(&site), guard::owner_only))
         .route("/session", post(session))
-        .fallback_service(get(assets::serve))
-        .layer(from_fn_with_state(Arc::clone(&site), guard::same_origin))
+        .route("/subscription", get(subscription::open))
         .with_state(site)
+        .merge(tunnel)
+        .fallback_service(get(assets::serve))
 }
 
 /// Signs in with a key or the token, and describes the backend.
@@ -69,11 +71,16 @@ async fn session(
     let sessions = &site.console().sessions;
     let key = request["key"].as_str().unwrap_or_default();
     let is_same_user = || platform::is_same_user(client, site.address);
-    if !sessions.redeem(key, clock::now_ms(), is_same_user) && !guard::has_token(&site, &headers) {
+    let has_key = sessions.redeem(key, clock::now_ms(), is_same_user)
+        || block_in_place(|| site.restart.redeem(key));
+    if !has_key && !guard::has_token(&site, &headers) {
         return Err(guard::signed_out().into());
     }
+    block_in_place(|| site.restart.record_sign_in());
     Ok(done(json!({
         "token": sessions.token(),
+        "tunnel": { "secret": site.restart.secret(), "epoch": site.tunnel.epoch() },
+        "home": std::env::home_dir().as_deref().and_then(std::path::Path::to_str),
         "methods": methods::names(&site),
         "policies": BTreeMap::from_iter(policy::for_console()),
         "import_kinds": ImportKind::ALL,

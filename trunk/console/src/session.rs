@@ -4,6 +4,7 @@ use data_encoding::HEXLOWER;
 use rhizome_home::clock;
 use rhizome_http::wire::is_equal;
 use std::collections::VecDeque;
+use std::net::SocketAddr;
 use std::sync::{Mutex, PoisonError};
 
 /// Long enough to start a browser or to forward the port.
@@ -53,7 +54,12 @@ impl Sessions {
     }
 }
 
-fn secret() -> String {
+/// The address that signs a browser in with `key`.
+pub(crate) fn link(address: SocketAddr, key: &str) -> String {
+    format!("http://{address}/#key={key}")
+}
+
+pub(crate) fn secret() -> String {
     HEXLOWER.encode(&clock::random::<16>())
 }
 
