@@ -7,11 +7,13 @@ import { Contacts } from './contacts/screen.tsx';
 import { Files } from './files/screen.tsx';
 import { Notes } from './notes/screen.tsx';
 import { spaces } from './screens/spaces.js';
+import { Search } from './search/screen.tsx';
 import { ConflictCount } from './shell/navigation.tsx';
 import { Trash } from './trash/screen.tsx';
 import type { Screen } from './types.js';
 
 export const CONTENT_SCREENS: Screen[] = [
+  { id: 'search', title: 'Search', component: Search, needs: 'data.search' },
   { id: 'notes', title: 'Notes', component: Notes, needs: 'text.edit' },
   { id: 'files', title: 'Files', component: Files, needs: 'files.list' },
   { id: 'contacts', title: 'Contacts', component: Contacts, needs: 'data.save' },

@@ -1,11 +1,12 @@
 // Entry point of the desktop console.
 
 import './style/index.css';
-import { connect } from './http-backend.js';
 import { layout } from './layout.js';
 import { hasCode } from './model/error.js';
 import { Monitor } from './monitor.js';
 import { startShell } from './shell/shell.tsx';
+import { podBackend } from './transport/backend.ts';
+import { followRestarts, signIn } from './transport/session.ts';
 import { errorNotice, splash } from './ui/blocks.js';
 import { fill, h } from './ui/dom.js';
 
@@ -15,14 +16,17 @@ const root = document.getElementById('app') ?? document.body;
 addEventListener('hashchange', () => location.hash.startsWith('#key=') && location.reload());
 
 try {
-  const backend = await connect();
-  startShell(root, backend, new Monitor(backend, await backend.call('status', {})), layout);
+  const connection = await signIn();
+  const backend = podBackend(connection);
+  const monitor = new Monitor(backend, await backend.call('status', {}));
+  followRestarts(connection, monitor);
+  startShell(root, backend, monitor, layout);
 } catch (error) {
-  const signIn = ['A console link works once. For a new one, run ', h('code', 'rhizome open'), '.'];
+  const advice = ['A console link works once. For a new one, run ', h('code', 'rhizome open'), '.'];
   fill(
     root,
     hasCode(error, 'permission-denied')
-      ? splash('Sign in to your pod', signIn)
+      ? splash('Sign in to your pod', advice)
       : splash('The console could not start', '', errorNotice(error)),
   );
 }

@@ -1,17 +1,30 @@
-// Polls the pod's status and tells screens when to reload. A stream per tab would use up the six
-// connections that a browser allows for one origin.
+// Tells screens when to reload. The pod pushes changes to documents. The status also depends on
+// the time and the network, so a visible tab reads it periodically.
 
 /** @import { Backend, Status } from './types.js' */
+import { coalesce } from './model/coalesce.ts';
 
-const POLL_MS = 1500;
+const STATUS_MS = 1500;
+
+/** While subscribed and nothing changes, the status is read once in this many intervals. */
+const QUIET_INTERVALS = 2;
+
+/**
+ * Whether a method streams until it is cancelled.
+ * @param {string} method
+ */
+export const isSubscription = (method) => method.endsWith('.watch');
 
 export class Monitor {
-  /** @type {unknown} Why the last poll failed, if it did. */
+  /** @type {unknown} Why the pod cannot be reached, if it cannot. */
   error;
   #backend;
   #events = new EventTarget();
-  #polling = Promise.resolve();
-  #eager = AbortSignal.abort();
+  #read = coalesce(() => this.#readStatus());
+  #isSubscribed = false;
+  /** Whether the next read of the status fires `data`. */
+  #isStale = false;
+  #quiet = 0;
 
   /**
    * @param {Backend} backend
@@ -20,15 +33,12 @@ export class Monitor {
   constructor(backend, status) {
     this.#backend = backend;
     this.status = status;
-    const tick = async () => {
-      if (!document.hidden) await this.#enqueue(!this.#eager.aborted);
-      setTimeout(tick, POLL_MS);
-    };
-    setTimeout(tick, POLL_MS);
+    document.addEventListener('visibilitychange', () => document.hidden || this.#read());
+    this.#run();
   }
 
   /**
-   * `status` fires after every poll, `data` when documents may have changed.
+   * `status` fires after every read of the status, `data` when documents may have changed.
    * @param {'status' | 'data'} event
    * @param {AbortSignal} signal
    * @param {() => void} listener
@@ -37,28 +47,39 @@ export class Monitor {
     this.#events.addEventListener(event, listener, { signal });
   }
 
-  /**
-   * Fires `data` after every poll until `signal` aborts, because the status omits a space's edits.
-   * @param {AbortSignal} signal
-   */
-  assumeChanges(signal) {
-    this.#eager = signal;
-  }
-
   /** Reloads everything after the user made a change. */
   refresh() {
-    return this.#enqueue(true);
+    this.#isStale = true;
+    return this.#read();
   }
 
-  /** @param {boolean} changed */
-  #enqueue(changed) {
-    this.#polling = this.#polling.then(() => this.#poll(changed));
-    return this.#polling;
+  async #run() {
+    for (;;) {
+      if (!this.#isSubscribed && !this.error) this.#subscribe();
+      await new Promise((resolve) => setTimeout(resolve, STATUS_MS));
+      const isDue = !this.#isSubscribed || ++this.#quiet >= QUIET_INTERVALS;
+      // A hidden tab reconnects too, so that it saves its drafts.
+      if (this.error || (isDue && !document.hidden)) await this.#read();
+    }
   }
 
-  /** @param {boolean} changed */
-  async #poll(changed) {
-    const before = this.error ? '' : revision(this.status);
+  async #subscribe() {
+    if (!this.#backend.methods.has('console.watch')) return;
+    const onEvent = () => {
+      this.#quiet = QUIET_INTERVALS;
+      if (document.hidden) this.#isStale = true;
+      else this.#events.dispatchEvent(new Event('data'));
+    };
+    this.#isSubscribed = true;
+    // The refresh reports the cause of a failure, and covers the changes that were missed.
+    await this.#backend.call('console.watch', {}, { onEvent }).catch(() => {});
+    this.#isSubscribed = false;
+    await this.refresh();
+  }
+
+  async #readStatus() {
+    const before = this.error || this.#isStale ? undefined : this.status;
+    [this.#isStale, this.#quiet] = [false, 0];
     try {
       this.status = await this.#backend.call('status', {});
       this.error = undefined;
@@ -66,12 +87,12 @@ export class Monitor {
       this.error = error;
     }
     this.#events.dispatchEvent(new Event('status'));
-    if (this.error) return;
-    if (changed || revision(this.status) !== before) this.#events.dispatchEvent(new Event('data'));
+    if (this.error || (before && revision(before) === revision(this.status))) return;
+    this.#events.dispatchEvent(new Event('data'));
   }
 }
 
 /** @param {Status} status */
-function revision({ identity, storage, order, durability, holdings }) {
-  return JSON.stringify([identity?.id, storage.events, storage.documents, order.applied, durability, holdings]);
+function revision({ identity, storage: { events, documents }, order, durability, holdings }) {
+  return JSON.stringify([identity?.id, events, documents, order.applied, durability, holdings]);
 }

@@ -32,6 +32,7 @@ export type Methods = {
     event: Exclude<Line<M>, { data: unknown } | { error: unknown }>;
   };
 } & {
+  'console.watch': { request: object; answer: object; event: { event: 'changed' } };
   'console.diff': { request: { before: string; after: string }; answer: DiffPart[]; event: never };
   'console.qr': { request: { text: string }; answer: { svg: string }; event: never };
   'console.storage': { request: object; answer: { attachment_bytes: number }; event: never };
@@ -70,6 +71,8 @@ export interface Backend {
   policies: Partial<Record<string, Policy>>;
   /** The supported import formats. */
   importKinds: Api['ImportKind'][];
+  /** The home folder of the pod's user. */
+  home?: string;
   call<M extends keyof Methods>(
     method: M,
     request: Methods[M]['request'],

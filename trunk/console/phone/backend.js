@@ -4,6 +4,7 @@
 /** @import { Replica } from './replica.js' */
 import { OfflineFiles } from '../app/files/offline.ts';
 import { diffWordsWithSpace } from 'diff';
+import { isSubscription } from '../app/monitor.js';
 import { statusReader } from './status.js';
 
 /** After this time, two texts are shown as entirely different. */
@@ -33,7 +34,8 @@ export async function replicaBackend(replica) {
     importKinds: [],
     attachments: offline.keeping(replica),
     offline,
-    async call(method, request, { onEvent, onWarning } = {}) {
+    async call(method, request, { signal, onEvent, onWarning } = {}) {
+      if (isSubscription(method)) return replica.watch(method, request, onEvent, signal);
       if (!(method in own)) return replica.ask(method, JSON.stringify(request), onWarning);
       return own[method](/** @type {never} */ (request), onEvent);
     },

@@ -97,6 +97,27 @@ export class Replica {
     return data;
   }
 
+  /**
+   * Runs a subscription until it fails or `signal` aborts.
+   * @param {string} method
+   * @param {unknown} request
+   * @param {(event: never) => void} [onEvent]
+   * @param {AbortSignal} [signal]
+   * @returns {Promise<never>}
+   */
+  watch(method, request, onEvent, signal) {
+    return new Promise((_, reject) => {
+      signal?.throwIfAborted();
+      /** @param {object} event */
+      const receive = (event) => onEvent?.(/** @type {never} */ (event));
+      const stop = this.#seat.watch(JSON.stringify(request), receive, reject, method);
+      signal?.addEventListener('abort', () => {
+        stop();
+        reject(signal.reason);
+      });
+    });
+  }
+
   /** @returns {Promise<SyncState>} */
   async status() {
     return JSON.parse(await this.#seat.standing());

@@ -6,6 +6,7 @@ import { delimiter, join } from 'node:path';
 import axe from 'axe-core';
 import jsQR from 'jsqr';
 import { chromium } from 'playwright-core';
+import { FRUGAL } from '../../../sdk/js/test/browser/flags.js';
 import { TIMEOUT_MS } from './pod.js';
 
 export const DESKTOP = { width: 1280, height: 800 };
@@ -24,10 +25,20 @@ export async function launch(t, args = []) {
   const browser = await chromium.launch({
     executablePath,
     chromiumSandbox: process.getuid?.() !== 0,
-    args: ['--disable-gpu', ...args],
+    args: [...FRUGAL, ...args],
   });
   t.after(() => browser.close());
   return browser;
+}
+
+/** axe-core is slow, so it sees each view once unless RHIZOME_LONG is set. */
+const audited = new Set();
+
+/** Identifies a view by its screen or dialog, its width, and the kinds of elements in it. */
+function viewKey() {
+  const top = [...document.querySelectorAll('main, dialog[open]')].at(-1) ?? document.body;
+  const kinds = new Set([...top.querySelectorAll('*')].map((element) => element.localName));
+  return JSON.stringify([location.pathname, top.ariaLabel, innerWidth, [...kinds].sort()]);
 }
 
 export class Tab {
@@ -58,6 +69,12 @@ export class Tab {
   async signIn(pod) {
     await this.page.goto(await pod.link());
     await this.page.getByRole('main').waitFor();
+  }
+
+  /** Waits until the tab has moved to the address of its restarted pod. */
+  async follow(pod) {
+    const { origin } = new URL(await pod.link());
+    await this.page.waitForURL((url) => url.origin === origin);
   }
 
   /** The topmost dialog, or else the page. */
@@ -156,7 +173,9 @@ export class Tab {
       if (process.env.RHIZOME_LONG) await this.#check(name);
     }
     await this.#use(this.look);
-    await this.#check(name);
+    const view = await page.evaluate(viewKey);
+    await this.#check(name, !audited.has(view));
+    audited.add(view);
   }
 
   /** Adds the text on the screen to a failure. */
@@ -173,14 +192,11 @@ export class Tab {
     await this.page.emulateMedia({ colorScheme });
   }
 
-  async #check(name) {
+  async #check(name, withAxe = true) {
     if (!(await this.page.evaluate(() => 'axe' in globalThis))) await this.page.evaluate(`${axe.source};0`);
-    const problems = await this.page.evaluate(async () => {
-      const { violations } = await globalThis.axe.run({
-        resultTypes: ['violations'],
-        preload: false,
-        elementRef: true,
-      });
+    const problems = await this.page.evaluate(async (withAxe) => {
+      const options = { resultTypes: ['violations'], preload: false, elementRef: true };
+      const violations = withAxe ? (await globalThis.axe.run(options)).violations : [];
       const serious = violations.filter(({ impact }) => ['serious', 'critical'].includes(impact));
       const tooWide = [...document.querySelectorAll('html, dialog')].filter(
         (box) => box.scrollWidth > box.clientWidth,
@@ -192,7 +208,7 @@ export class Tab {
         ),
         ...tooWide.map((box) => `${box.localName} scrolls sideways`),
       ];
-    });
+    }, withAxe);
     assert.deepEqual(
       [...problems, ...this.errors].map((problem) => `${name}: ${problem}`),
       [],

@@ -54,6 +54,7 @@ test(
     await seesMergedPlan(laptop, title);
     await laptop.go('Home');
     await laptop.sees('Your data is safe');
+    await laptop.sees('Set up automatic backups');
     await laptop.audit('home-recovered');
   },
 );
@@ -75,7 +76,7 @@ test('a removed device links again, and its offline change is reviewed', { skip 
   await first.start();
   await first.run('device', 'lost', 'old tablet', '--confirm', 'old tablet');
   await second.start();
-  await Promise.all([laptop.signIn(first), tablet.signIn(second)]);
+  await Promise.all([laptop.follow(first), tablet.follow(second)]);
   await tablet.sees('Needs attention');
   await tablet.audit('home-removed');
   await linkByWords(laptop, tablet);

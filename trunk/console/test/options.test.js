@@ -43,9 +43,9 @@ async function importOptions(tab, pod) {
 async function storage(tab, pod) {
   const files = { 'note.md': '![](noise.png)', 'noise.png': randomBytes(1_000_000) };
   await pod.run('import', 'markdown', await folderWith('vault', files));
-  await tab.go('Home');
+  await tab.go('Status');
   await tab.sees(/^Attached files\s*1(\.1)? MB$/);
-  await tab.audit('home-storage');
+  await tab.audit('status');
 }
 
 async function datedBackups(tab, pod) {

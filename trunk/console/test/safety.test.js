@@ -80,6 +80,25 @@ test('only the owner token, from the console’s own origin, reaches the pod', a
   );
 });
 
+test('a subscription needs the token, and reports changes in a space', async (t) => {
+  const pod = await Pod.withIdentity(t);
+  await pod.run('space', 'create', 'Trip');
+  const link = await pod.link();
+  const subscribe = async (token) => {
+    const [socket, lines] = [new WebSocket(`ws://${new URL(link).host}/subscription`), []];
+    const call = { method: 'console.watch', body: '{}' };
+    socket.onopen = () => socket.send(JSON.stringify({ token, call }));
+    socket.onmessage = ({ data }) => lines.push(JSON.parse(data));
+    await until('the pod responds', () => lines.length > 0);
+    return lines;
+  };
+  assert.equal((await subscribe('wrong'))[0].error.code, 'permission-denied');
+  const lines = await subscribe((await signIn(link)).data.token);
+  assert.deepEqual(lines.splice(0)[0], { event: 'changed' });
+  await pod.run('data', 'set', 'plans/food', 'text=Pizza', '--space', 'Trip');
+  await until('the change is reported', () => lines.length > 0);
+});
+
 test('the browser gets a key of its own, and the printed link stays valid', async (t) => {
   const pod = await Pod.empty(t);
   const BROWSER = join(
@@ -112,6 +131,7 @@ test('a page reaches no file outside its transfers, and none outlives a crash', 
   }
   assert.equal(await status('/v1/import.plan', ['markdown', outside, null]), 400);
   assert.equal(await status('/v1/app.install', { name: 'app', folder: outside }), 403);
+  assert.equal(await status('/v1/console.folder.add', { dir: outside }), 403);
   assert.equal(await status('/v1/pin.add', { name: 'disk', location: { address: outside } }), 403);
   assert.equal(await status(`/transfers/${id}/..%2Fescaped`, {}, 'PUT'), 400);
 

@@ -7,11 +7,11 @@ import { Pod, folderWith } from './pod.js';
 const RUNS = 7;
 
 const SCREENS = {
-  'Home, status': ['#/home', '.verdict'],
-  'Home, collection sizes': ['#/home', 'a.share'],
+  'Status, headline': ['#/status', '.verdict'],
+  'Status, collection sizes': ['#/status', 'a.share'],
   'Data, first page': ['#/data?collection=items', 'tbody tr'],
   // The pod caches its totals until the next change.
-  'Home, status after a write': ['#/home', '.verdict', (pod) => pod.run('data', 'set', 'items/0', 'n=0')],
+  'Status, headline after a write': ['#/status', '.verdict', (pod) => pod.run('data', 'set', 'items/0', 'n=0')],
 };
 
 const cleanups = [];

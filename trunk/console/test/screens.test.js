@@ -24,7 +24,7 @@ test('screens', { skip }, async (t) => {
   await step('a note merges with an edit from another tab, and takes attachments', notes);
   await step('apps connect by token or code, until access is revoked', apps);
   await step('identities keep their documents apart', identities);
-  await step('home names a synced folder, and not its version documents', folders);
+  await step('Status names a synced folder, and not its version documents', folders);
   await step('a downloaded backup restores on an empty pod', backup);
 });
 
@@ -205,7 +205,7 @@ async function identities(tab) {
 async function folders(tab, pod) {
   await pod.run('folder', 'add', await folderWith('Letters', { 'to-ben.txt': 'Dear Ben' }));
   await pod.run('folder', 'wait');
-  await tab.go('Home');
+  await tab.go('Status');
   await tab.sees('Synced folders');
   await tab.sees(/^Letters$/);
   await tab.sees(/^notes$/);

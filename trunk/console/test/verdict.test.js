@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { copyState } from '../app/model/devices.js';
 import { assess } from '../app/model/safety.js';
 
 const synced = {
@@ -34,4 +35,11 @@ test('data is safe only if every space has another copy and no warning', () => {
     const { tone, detail } = assess({ ...synced, holdings: [{ ...trip, ...change }], warnings });
     assert.deepEqual([tone, detail], ['warn', expected]);
   }
+});
+
+test('a phone is up to date without the files, and a laptop is not', () => {
+  const device = { behind: 0, attachments_behind: 151 };
+  assert.deepEqual(copyState({ ...device, kind: 'browser' }), ['Up to date', 'good']);
+  assert.deepEqual(copyState({ ...device, kind: 'laptop' }), ['151 files behind', 'warn']);
+  assert.deepEqual(copyState({ kind: 'browser', behind: 2 }), ['2 changes behind', 'warn']);
 });

@@ -10,6 +10,7 @@ import { delimiter, extname, join, normalize } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { chromium } from 'playwright-core';
+import { FRUGAL } from './flags.js';
 
 const PACKAGE = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -54,20 +55,6 @@ export async function site(folder = PACKAGE) {
   };
   return { origin: `http://localhost:${server.address().port}`, close };
 }
-
-/**
- * Half of the time of a start goes into the pop-ups of an address bar that nobody sees, and a tenth
- * into a renderer that is kept in reserve. Nor is the network asked for updates, and neither a
- * graphics card nor extensions are set up.
- */
-const FRUGAL = [
-  '--disable-features=WebUIOmniboxPopup,WebUIOmniboxAimPopup,SpareRendererForSitePerProcess',
-  '--disable-background-networking',
-  '--disable-component-update',
-  '--disable-gpu',
-  '--disable-extensions',
-  '--disable-component-extensions-with-background-pages',
-];
 
 /** A browser with a profile of its own, which outlives it. */
 export class Browser {

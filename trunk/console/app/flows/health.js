@@ -1,7 +1,7 @@
 // The health check, and repair of damaged storage.
 
 /** @import { Context } from '../types.js' */
-import { capitalize, count } from '../model/format.js';
+import { capitalize, count, size } from '../model/format.js';
 import { badge, notice, progress, row } from '../ui/blocks.js';
 import { form } from '../ui/controls.js';
 import { dialog } from '../ui/dialog.js';
@@ -9,6 +9,15 @@ import { h } from '../ui/dom.js';
 import { deferred } from '../ui/live.js';
 
 const TONES = /** @type {const} */ ({ ok: 'good', warning: 'warn', problem: 'bad' });
+
+/** @type {Partial<Record<string, string>>} */
+const TOPICS = { segments: 'Stored data', index: 'Sorting and filtering', format: 'Data format' };
+
+/** @param {string | null} [detail] */
+const plainDetail = (detail) =>
+  detail
+    ?.replace(/(\d+) MiB/, (_, mebibytes) => size(mebibytes * 2 ** 20))
+    .replace(/^\d+ blocks in .* are intact$/, 'no damage');
 
 /** @param {Context} context */
 export function checkHealth({ backend }) {
@@ -20,8 +29,8 @@ export function checkHealth({ backend }) {
         findings.map(({ level, what, detail, action }) =>
           row(
             TONES[level],
-            capitalize(what),
-            [detail, action && ` · Try: ${action}`],
+            TOPICS[what] ?? capitalize(what),
+            [plainDetail(detail), action && ` · Try: ${action}`],
             badge(level === 'ok' ? 'OK' : capitalize(level), TONES[level]),
           ),
         ),

@@ -60,11 +60,12 @@ function confirmStep({ backend, monitor }, modal, request, found) {
   const devices = found.devices
     .filter((device) => device.trusted)
     .map((device) => ({ device, box: h('input', { type: 'checkbox' }) }));
+  // This is the time of a checkpoint. Later changes cannot be read before the recovery.
+  const recency = found.last_change_ms
+    ? ` That includes your changes from ${ago(found.last_change_ms)} and any newer ones in it.`
+    : '';
   const fields = [
-    notice(
-      'good',
-      `Found ${found.name}${found.last_change_ms ? `, last changed ${ago(found.last_change_ms)}` : ''}.`,
-    ),
+    notice('good', `Found ${found.name}. Recovery restores everything in this copy.`, recency),
     h(
       'fieldset',
       h('legend', 'Which devices are lost? They will be removed.'),

@@ -63,25 +63,30 @@ function every(ms) {
  * @param {(Settings & { isFolderFixed?: boolean }) | undefined} schedule
  * @param {(settings: Settings) => Promise<unknown>} save
  */
-export function editSettings({ monitor }, schedule, save) {
+export function editSettings({ backend, monitor, signal }, schedule, save) {
   const current = schedule?.interval_ms ?? DAY_MS;
   const choices = [...new Set([HOUR_MS, 6 * HOUR_MS, DAY_MS, 7 * DAY_MS, current])];
-  const folder = input({ value: schedule?.folder, placeholder: '/mnt/disk/rhizome' });
+  const folder = input({ value: schedule?.folder, placeholder: '~/Backups' });
   folder.readOnly = schedule?.isFolderFixed ?? false;
   const interval = select(
     choices.map((ms) => [String(ms), every(ms)]),
     String(current),
   );
   const keep = input({ type: 'number', min: 1, value: schedule?.keep ?? 30 });
+  const choose = async () => {
+    const { dir } = await backend.call('console.folder.pick', { purpose: 'backup' }, { signal });
+    if (dir) folder.value = dir;
+  };
   const fields = [
-    field('Folder', folder, 'The full path on the computer that runs your pod.'),
+    field('Folder', folder, 'On the computer that runs your pod, ideally on another disk.'),
+    !folder.readOnly && h('div', button('Choose a folder', choose, { icon: 'folder' })),
     h('div.columns', field('How often', interval), field('Backups to keep', keep)),
     h('p.muted', 'Backups run while the pod is running, and older ones are deleted. Only your recovery kit opens them.'),
   ];
   formDialog('Automatic backups', { submit: 'Save and back up' }, fields, async (report) => {
     report(progress('Writing and verifying a backup…'));
     await save({
-      folder: folder.value.trim(),
+      folder: folder.value.trim().replace(/^~(?=$|[/\\])/, (tilde) => backend.home ?? tilde),
       interval_ms: Number(interval.value),
       keep: keep.valueAsNumber,
     });

@@ -30,9 +30,12 @@ export function presenceAndPath(device) {
 
 /** @type {(device: Device) => [label: string, tone: Tone]} */
 export function copyState(device) {
-  if (device.holds_all) return ['Up to date', 'good'];
+  // A browser downloads files only when they are opened.
+  const isSynced = device.holds_all || (device.kind === 'browser' && device.behind === 0);
+  if (isSynced) return ['Up to date', 'good'];
   if (device.away) return ['Away', 'plain'];
   if (device.behind) return [`${count(device.behind, 'change')} behind`, 'warn'];
+  if (device.kind === 'browser') return ['Not confirmed', 'plain'];
   if (device.attachments_behind) return [`${count(device.attachments_behind, 'file')} behind`, 'warn'];
   return ['Not confirmed', 'plain'];
 }

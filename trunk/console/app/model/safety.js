@@ -9,6 +9,13 @@ import { ago, capitalize, count } from './format.js';
 /** A copy that has not been seen for this long may be gone. */
 const COPY_STALE_MS = 7 * 24 * 60 * 60 * 1000;
 
+/** @type {Omit<Assessment, 'label'>} Shown while the pod does not respond. */
+export const UNKNOWN = {
+  tone: 'plain',
+  title: 'Status unknown',
+  detail: 'The details below may be out of date.',
+};
+
 /** @type {(status: Status) => Assessment} */
 export function assess(status) {
   const { is, reason, since_ms: since } = status.state;

@@ -3,7 +3,7 @@
 /** @import { Api, Context } from '../types.js' */
 import { checkHealth, repair } from '../flows/health.js';
 import { badge, card, facts, page, row } from '../ui/blocks.js';
-import { button, field, formDialog, input } from '../ui/controls.js';
+import { button, copyButton, field, formDialog, input } from '../ui/controls.js';
 import { h } from '../ui/dom.js';
 import { live } from '../ui/live.js';
 import { identityChoices } from './welcome.js';
@@ -34,12 +34,21 @@ export function settings(context) {
         button('Verify and repair', () => repair(context)),
       ),
     ]),
-    card(
-      'This pod',
+    card('This pod', [
+      row(
+        'bookmarks',
+        'Bookmark',
+        'The address of this page changes at each start. Make a bookmark with this one instead.',
+        copyButton('Copy address', fileUrl(`${dir}/run/console.html`)),
+      ),
       h('div.padded', facts({ Version: version, Folder: dir, 'Listening on': listening.join(', ') })),
-    ),
+    ]),
   );
 }
+
+/** @param {string} path */
+const fileUrl = (path) =>
+  Object.assign(new URL('file:///'), { pathname: path.replaceAll('%', '%25') }).href;
 
 /** @type {(context: Context, identity: Api['Identity']) => Node} */
 function identityRow({ backend, monitor }, identity) {

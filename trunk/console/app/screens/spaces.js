@@ -19,7 +19,6 @@ import { backLink, splitView } from '../ui/split.js';
 
 /** @param {Context} context */
 export function spaces(context) {
-  context.monitor.assumeChanges(context.signal);
   /** @param {Space} space */
   const item = ({ id, name, members: all }) =>
     h(

@@ -2,6 +2,7 @@
 
 /** @import { Api, Context } from '../types.js' */
 import { openDocument } from '../data/drawer.js';
+import { documentOf, plainSummary } from '../model/changes.ts';
 import { appName, findDocument } from '../model/documents.js';
 import { capitalize, dateTime, size } from '../model/format.js';
 import { titleOf } from '../model/values.js';
@@ -24,7 +25,8 @@ export function timeline(context) {
   /** @param {Api['Entry']} entry */
   const withTitle = async (entry) => {
     const ref = documentOf(entry);
-    if (!ref) return { entry, text: entry.summary };
+    const summary = plainSummary(entry);
+    if (!ref) return { entry, text: summary };
     const key = `${ref.app} ${ref.path}`;
     const title =
       titles.get(key) ??
@@ -34,7 +36,7 @@ export function timeline(context) {
       );
     titles.set(key, title);
     const name = (await title).slice(0, 80);
-    return { entry, text: name ? entry.summary.replace(ref.path, () => `“${name}”`) : entry.summary };
+    return { entry, text: name ? summary.replace(ref.path, () => `“${name}”`) : summary };
   };
   const load = async () => {
     /** @type {Api['Entry'][]} */
@@ -44,7 +46,7 @@ export function timeline(context) {
       { limit: filter ? ENTRIES_MAX : limit + 1 },
       { onEvent: (entry) => all.unshift(entry) },
     );
-    const matches = all.filter((entry) => `${entry.summary} ${source(entry)}`.toLowerCase().includes(filter));
+    const matches = all.filter((entry) => `${plainSummary(entry)} ${source(entry)}`.toLowerCase().includes(filter));
     return {
       entries: await Promise.all(matches.slice(0, limit).map(withTitle)),
       more: matches.length > limit,
@@ -69,15 +71,6 @@ export function timeline(context) {
 
 /** @param {Api['Entry']} entry */
 const source = ({ device, app }) => (app ? `${device} · ${appName(app)}` : device);
-
-/**
- * The first document that an entry's summary names.
- * @param {Api['Entry']} entry
- */
-function documentOf({ app, summary }) {
-  const path = /[^\s,`]+\/[^\s,`]+/.exec(summary)?.[0];
-  return app && path ? { app, path } : undefined;
-}
 
 /** @type {(context: Context, entry: Api['Entry'], text: string) => Node} */
 function entryRow(context, entry, text) {

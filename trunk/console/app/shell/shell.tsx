@@ -6,6 +6,7 @@ import { ErrorNotice, TIME_REFRESH_MS } from '../components/blocks.tsx';
 import { Dom } from '../components/bridge.tsx';
 import { PodContext, usePod, useRoute, useStatus } from '../hooks/pod.ts';
 import { workspaceOf } from '../notes/workspace.ts';
+import { onSearchShortcut } from '../search/screen.tsx';
 import type { Backend, Context, Layout, Screen } from '../types.js';
 import { refreshTimes } from '../ui/blocks.js';
 import { Sidebar, TabBar } from './navigation.tsx';
@@ -16,6 +17,7 @@ type Monitor = Context['monitor'];
 export function startShell(root: Element, backend: Backend, monitor: Monitor, layout: Layout) {
   const screens = layout.screens.filter(({ needs }) => backend.methods.has(needs));
   setInterval(refreshTimes, TIME_REFRESH_MS);
+  addEventListener('keydown', onSearchShortcut);
   root.replaceChildren();
   render(
     <PodContext.Provider value={{ backend, monitor, signal: new AbortController().signal }}>

@@ -43,7 +43,8 @@ export const badge = (text, tone = 'plain') => h(`span.badge.${tone}`, text);
 /** @param {Api['Durability']} durability */
 export function durabilityBadge(durability) {
   if (durability === 'local') return badge('Saved here', 'warn');
-  return durability === 'copied' ? badge('Copied') : badge('Confirmed', 'good');
+  // A device that is alone commits its own changes, so that level promises no second copy.
+  return badge(durability === 'copied' ? 'Copied' : 'Saved');
 }
 
 /** @type {(tone: Tone, ...children: Child[]) => HTMLElement} */

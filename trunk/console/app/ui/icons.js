@@ -15,6 +15,7 @@ export const PATHS = {
   bookmarks: 'M6 3.5h12v17l-6-4.5-6 4.5z',
   data: 'M3.5 5h17v14h-17zM3.5 10h17M3.5 14.5h17M9.5 10v9',
   spaces: 'M9 5a3 3 0 1 0 .01 0zM3 20a6 6 0 0 1 12 0M16 5.2a3 3 0 0 1 0 5.6M17.5 14.5A6 6 0 0 1 21 20',
+  status: 'M3 12h4l3-7 4 14 3-7h4',
   timeline: `${CIRCLE}M12 7.5V12l3 2`,
   conflicts: 'M12 20v-7L5 5m7 8 7-8M5 10V5h5m4 0h5v5',
   devices: 'M19 6V5H4v11h8M2 19.5h10M15.5 9.5h6v10h-6z',

@@ -1,8 +1,9 @@
-// Home: whether this device is in sync, and what needs attention.
+// Status: whether this device is in sync, and what needs attention.
 
 /** @import { Context, Device, Status } from '../../app/types.js' */
 import { quarantineRow } from '../../app/data/quarantine.js';
-import { conflictsRow, verdict } from '../../app/screens/home.js';
+import { conflictsRow } from '../../app/home/attention.js';
+import { verdict } from '../../app/screens/status.js';
 import { card, notice, row } from '../../app/ui/blocks.js';
 import { button, linkButton } from '../../app/ui/controls.js';
 import { h } from '../../app/ui/dom.js';
@@ -13,19 +14,22 @@ import { scanCode } from '../linking.js';
 import { assess, spaceWarning, syncOf } from '../status.js';
 
 /** @param {Context} context */
-export const home = (context) =>
+export const attention = (context) => withStatus(context, attentionCard);
+
+/** @param {Context} context */
+export const statusScreen = (context) =>
   h(
     'div.page.stack',
     withStatus(context, (status) => [
       verdict(assess(status), Boolean(context.monitor.error)),
-      attention(status),
+      attentionCard(status),
       !syncOf(status).removed &&
         card('Where your data is', status.devices.toSorted((a, b) => rank(a) - rank(b)).map(deviceRow)),
     ]),
   );
 
 /** @param {Status} status */
-function attention(status) {
+function attentionCard(status) {
   const { removed, overruled, spaces } = syncOf(status);
   const relink = () =>
     void scanCode(notice('warn', 'Use only a code from your own computer: the documents here are copied to it.'));

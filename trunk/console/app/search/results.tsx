@@ -1,0 +1,87 @@
+// One page of ranked results.
+
+import { useRef, useState } from 'preact/hooks';
+import { Empty, ErrorNotice, Loading } from '../components/blocks.tsx';
+import { Button } from '../components/controls.tsx';
+import { useLive } from '../hooks/load.ts';
+import { usePod } from '../hooks/pod.ts';
+import { baseName, count } from '../model/format.js';
+import { Warnings } from '../share/mark.tsx';
+import type { Backend } from '../types.js';
+import { type Item, ItemRow, itemKey } from './item.tsx';
+
+const PAGE = 30;
+
+/** Waits for a pause in typing. */
+const DELAY_MS = 120;
+
+/** UTF-16 offsets. */
+type Range = { start: number; end: number };
+
+interface Ranked {
+  found: number;
+  approximate?: boolean;
+  unavailable?: string[];
+  documents: (Item & {
+    title?: string | null;
+    excerpt: string;
+    title_matches?: Range[];
+    matches?: Range[];
+  })[];
+}
+
+async function search(backend: Backend, words: string, offset: number, signal: AbortSignal) {
+  await new Promise((resolve) => setTimeout(resolve, DELAY_MS));
+  signal.throwIfAborted();
+  const request = { ranked: true, words, offset, limit: PAGE };
+  const page: Ranked = await backend.call('data.search', request, { signal });
+  const isShared = page.documents.some(({ space }) => space);
+  return { ...page, spaces: isShared ? (await backend.call('space.list', {})).spaces : [] };
+}
+
+export function Results({ words }: { words: string }) {
+  const { backend } = usePod();
+  const [paging, setPaging] = useState({ words, offset: 0 });
+  const offset = paging.words === words ? paging.offset : 0;
+  const state = useLive((signal) => search(backend, words, offset, signal), [words, offset]);
+  const shown = useRef(state.value);
+  shown.current = state.value ?? shown.current;
+  if (state.error) return <ErrorNotice error={state.error} retry={state.reload} />;
+  if (!shown.current) return <Loading />;
+  const { found, documents, spaces, approximate, unavailable = [] } = shown.current;
+  const total = `${count(found, 'result')}${approximate ? ' with a similar spelling' : ''}`;
+  const turn = (by: number) => {
+    setPaging({ words, offset: offset + by });
+    scrollTo(0, 0);
+  };
+  return (
+    <>
+      <Warnings of={unavailable.map((name) => `Space ${name} could not be searched.`)} />
+      <small role="status">{state.loading ? 'Searching…' : total}</small>
+      <div class="card results" aria-busy={state.loading || undefined}>
+        {found === 0 && <Empty icon="search" title="Nothing found" detail="Try fewer words." />}
+        {documents.map((hit) => (
+          <ItemRow
+            key={itemKey(hit)}
+            item={hit}
+            space={spaces.find(({ id }) => id === hit.space)}
+            title={hit.title ? highlight(hit.title, hit.title_matches) : baseName(hit.path)}
+            text={highlight(hit.excerpt, hit.matches)}
+          />
+        ))}
+      </div>
+      <div class="actions end">
+        {offset > 0 && <Button onClick={() => turn(-PAGE)}>Previous</Button>}
+        {offset + PAGE < found && <Button onClick={() => turn(PAGE)}>Next</Button>}
+      </div>
+    </>
+  );
+}
+
+const highlight = (text: string, ranges: Range[] = []) => [
+  ...ranges.flatMap(({ start, end }, index) => [
+    text.slice(ranges[index - 1]?.end ?? 0, start),
+    <mark>{text.slice(start, end)}</mark>,
+  ]),
+  text.slice(ranges.at(-1)?.end ?? 0),
+];
