@@ -2,13 +2,11 @@
 
 import './style/index.css';
 import { layout } from './layout.js';
-import { hasCode } from './model/error.js';
 import { Monitor } from './monitor.js';
 import { startShell } from './shell/shell.tsx';
+import { showSignedOut } from './shell/signed-out.tsx';
 import { podBackend } from './transport/backend.ts';
 import { followRestarts, signIn } from './transport/session.ts';
-import { errorNotice, splash } from './ui/blocks.js';
-import { fill, h } from './ui/dom.js';
 
 const root = document.getElementById('app') ?? document.body;
 
@@ -22,11 +20,5 @@ try {
   followRestarts(connection, monitor);
   startShell(root, backend, monitor, layout);
 } catch (error) {
-  const advice = ['A console link works once. For a new one, run ', h('code', 'rhizome open'), '.'];
-  fill(
-    root,
-    hasCode(error, 'permission-denied')
-      ? splash('Sign in to your pod', advice)
-      : splash('The console could not start', '', errorNotice(error)),
-  );
+  showSignedOut(root, error);
 }

@@ -3,21 +3,19 @@
 //! `docs/format/console.md` describes the messages.
 
 use crate::methods::{self, Call};
-use crate::{Site, session};
+use crate::{Site, assets, session};
 use axum::Router;
 use axum::body::Body;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use axum::routing::post;
+use axum::routing::{get, post};
 use futures_util::StreamExt;
 use rhizome_home::clock;
 use rhizome_http::wire::{self, REQUEST_BYTES_MAX};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
-
-const EXPIRED: &str = "Rhizome has restarted at a new address. Run `rhizome open`.\n";
 
 pub(crate) struct Tunnel {
     key: LessSafeKey,
@@ -62,9 +60,11 @@ pub(crate) fn router(site: Arc<Site>, tunnel: Arc<Tunnel>) -> Router {
     Router::new().route("/tunnel", post(call)).with_state((site, tunnel))
 }
 
-/// All that a port of an earlier run serves.
+/// All that a port of an earlier run serves. The app cannot sign in there, but shows the drafts
+/// that a closed tab left in this origin's storage.
 pub(crate) fn former_port(site: Arc<Site>, secret: &[u8; 32]) -> Router {
-    router(site, Arc::new(Tunnel::new(secret))).fallback((StatusCode::GONE, EXPIRED))
+    let app = get(assets::serve).fallback(StatusCode::GONE);
+    router(site, Arc::new(Tunnel::new(secret))).fallback_service(app)
 }
 
 async fn call(State((site, tunnel)): State<(Arc<Site>, Arc<Tunnel>)>, body: Body) -> Response {

@@ -49,7 +49,7 @@ async function storage(tab, pod) {
 }
 
 async function datedBackups(tab, pod) {
-  const folder = await folderWith('backups');
+  const folder = join(pod.home, 'backups');
   await tab.go('Backup');
   await tab.click('Set up backups');
   await tab.fill({ Folder: 'relative', 'Backups to keep': '2' });
@@ -57,8 +57,9 @@ async function datedBackups(tab, pod) {
   await tab.click('Save and back up');
   await tab.seesError();
   await tab.audit('schedule-form');
-  await tab.fill({ Folder: folder });
+  await tab.fill({ Folder: '~/backups' });
   await tab.click('Save and back up');
+  await tab.sees(folder);
   await tab.sees('Every hour, keeping 2 backups');
   await pod.run('data', 'set', 'plans/late', 'text=written later');
   await tab.click('Back up now: disk');

@@ -52,7 +52,7 @@ export class Pod {
     // Port 0 keeps the apps' listener off the default port, which other pods may want.
     const dir = await folderWith('pod', { 'apps.json': '{"version":1,"port":0,"apps":[]}' });
     await writeFile(join(dir, 'config.toml'), ['[pod]', ...lines].join('\n'));
-    const pod = Object.assign(new Pod(), { dir, flags });
+    const pod = Object.assign(new Pod(), { dir, flags, home: dirname(dir) });
     t.after(() => pod.stop());
     await pod.start();
     return pod;
@@ -67,6 +67,7 @@ export class Pod {
   async start() {
     const child = spawn(PROGRAM, ['run', '--no-lan', '--dir', this.dir, ...this.flags], {
       stdio: ['ignore', 'ignore', 'pipe'],
+      env: { ...process.env, ...(this.home && { HOME: this.home }) },
     });
     let log = '';
     child.stderr.on('data', (text) => (log += text));

@@ -22,6 +22,7 @@ test('a tab finds content, and keeps working after a restart', { skip }, async (
   await tab.audit('home-recent');
   await t.test('search ranks, highlights and forgives a typo', () => search(tab));
   await t.test('text typed during an outage is saved', (t) => restart(t, tab, pod));
+  await t.test('a tab that was closed meanwhile shows its text', () => leftover(tab, pod));
   await t.test('the bookmark signs in, with a new key each time', () => bookmark(tab, pod));
 });
 
@@ -72,6 +73,21 @@ async function restart(t, tab, pod) {
   await tab.page.waitForURL((url) => url.origin !== origin);
   await tab.top.getByRole('article').getByText(TYPED).waitFor();
   assert.deepEqual(tab.errors, []);
+}
+
+async function leftover(tab, pod) {
+  await tab.click('Edit');
+  await tab.field('Text').waitFor();
+  const url = tab.page.url();
+  await pod.stop();
+  await tab.fill({ Text: 'left behind' });
+  tab.page.once('dialog', (warning) => warning.accept());
+  await tab.page.goto('about:blank');
+  await pod.start();
+  await pod.link();
+  await tab.page.goto(url);
+  assert.equal(await tab.field('Unsaved note').inputValue(), 'left behind');
+  await tab.audit('leftover-draft');
 }
 
 async function bookmark(tab, pod) {

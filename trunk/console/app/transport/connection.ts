@@ -6,8 +6,8 @@ import { Tunnel } from './tunnel.ts';
 import type { Call, CallOptions } from './wire.ts';
 import { checked, readLine, readResponse, unreachable } from './wire.ts';
 
-/** A former port's status for everything but the tunnel. */
-const GONE = 410;
+/** A former port's status for calls outside the tunnel. */
+export const GONE = 410;
 
 const RESTARTED = 'The pod has restarted. Close any open editor or dialog, then try again.';
 

@@ -1,7 +1,9 @@
 // Signing in, and moving to the pod's new address after a restart.
 
+import { PodError } from '../model/error.js';
 import type { Monitor } from '../monitor.js';
-import { Connection, type Session } from './connection.ts';
+import { storedDrafts } from '../notes/editing/drafts.ts';
+import { Connection, GONE, type Session } from './connection.ts';
 import { checked, readResponse, unreachable } from './wire.ts';
 
 /** Not a cookie: browsers send cookies to every port of a host, and so to other programs. */
@@ -17,6 +19,9 @@ export async function signIn() {
   };
   const init = { method: 'POST', headers, body: JSON.stringify({ key }) };
   const response = await fetch('/session', init).catch(() => Promise.reject(unreachable()));
+  if (response.status === GONE) {
+    throw new PodError({ code: 'permission-denied', message: 'the pod has a new address' });
+  }
   const session: Session = await readResponse(await checked(response));
   localStorage.setItem(TOKEN, session.token);
   return new Connection(session);
@@ -38,5 +43,5 @@ export function followRestarts(connection: Connection, monitor: Monitor) {
 /** Drafts count too, because the new address is another origin with its own storage. */
 const hasUnsavedWork = () =>
   document.querySelector('dialog, form, input.note-title') !== null ||
-  Object.keys(localStorage).some((key) => key.startsWith('rhizome-draft:')) ||
+  storedDrafts().length > 0 ||
   !dispatchEvent(new Event('beforeunload', { cancelable: true }));

@@ -9,6 +9,10 @@ const PREFIX = 'rhizome-draft:1:';
 const keysUnder = (prefix: string) =>
   Object.keys(localStorage).filter((key) => key.startsWith(prefix));
 
+/** The drafts of all tabs and identities. */
+export const storedDrafts = (): Draft[] =>
+  keysUnder(PREFIX).flatMap((key) => JSON.parse(localStorage.getItem(key) ?? '[]'));
+
 export function eraseDrafts() {
   for (const key of keysUnder(PREFIX)) localStorage.removeItem(key);
 }
