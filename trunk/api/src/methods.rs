@@ -230,10 +230,10 @@ methods! {
         { apps: No, space: No, lens: No, console: No, audit: No };
     /// Publishes a short-lived value to the connected members of a space.
     PresenceSet = "presence.set": presence::SetRequest => Empty
-        { apps: Paths, space: Bindable(Plain), lens: No, console: No, audit: No };
+        { apps: Paths, space: Bindable(Plain), lens: No, console: Yes, audit: No };
     /// Streams the presence values of a topic.
     PresenceWatch = "presence.watch": presence::WatchRequest => Empty, presence::WatchEvent
-        { apps: Paths, space: Bindable(Plain), lens: No, console: No, audit: No };
+        { apps: Paths, space: Bindable(Plain), lens: No, console: Yes, audit: No };
 
     /// Adds a cloud peer, which will hold an encrypted copy.
     PeerAdd = "peer.add": peer::AddRequest => peer::AddAnswer

@@ -136,6 +136,7 @@ fn config(node: &Node) -> serde_json::Value {
         "lan": options.lan,
         "metrics": options.metrics.map(|metrics| metrics.to_string()),
         "keep_history": options.keep_history,
+        "console_url": node.settings().console_url,
     })
 }
 
