@@ -180,7 +180,7 @@ test('script-bearing content stays text, and another site cannot use the console
   await tab.click('Import 1 document', 'notes', /^<img src=x/);
   const article = page.getByRole('article');
   await article.getByText(script).waitFor();
-  assert.deepEqual(await article.getByRole('link').allTextContents(), ['tracker', 'page']);
+  assert.deepEqual(await article.getByRole('link').allTextContents(), [`${site}/frame`, 'tracker', 'page']);
   assert.match(await article.locator('img[src]').getAttribute('src'), /^data:image\/svg\+xml/);
   assert.equal(await readFile(await tab.download('page'), 'utf8'), script);
   await tab.audit('markup-note');
