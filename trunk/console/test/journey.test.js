@@ -231,10 +231,6 @@ async function resolveConflict(tab) {
   await tab.sees('All changes confirmed');
   await tab.sees('Use this version');
   await tab.audit('phone-conflict');
-  // Each rename also renamed the file.
-  const files = tab.top.locator('.versions', { hasText: '.md' });
-  await files.getByRole('button', { name: 'Use this version' }).click();
-  await files.waitFor({ state: 'detached' });
   await tab.top.locator('.diff').nth(1).waitFor();
   const titles = await tab.top.locator('.diff').allTextContents();
   assert.deepEqual(titles.toSorted(), ['Garden plan for spring', 'Garden plan with herbs']);

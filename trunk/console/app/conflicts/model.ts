@@ -1,9 +1,9 @@
 // Turns a document's conflicts into choices. A choice writes exactly the value that it shows.
 
-import { newId } from '../model/documents.js';
+import { OWN_APP, newId } from '../model/documents.js';
 import { PodError } from '../model/error.js';
 import { fieldsOf, valueAt } from '../model/values.js';
-import type { Api, Backend } from '../types.js';
+import type { Api, Backend, Fields } from '../types.js';
 import { combineLines, growsInto } from './text.js';
 
 const HISTORY_MAX = 1000;
@@ -29,6 +29,8 @@ export interface Choice {
   others: Version[];
   /** The lines of all versions, if they are texts with lines. */
   combined?: string;
+  /** The choices that this one also decides. */
+  linked?: Choice[];
 }
 
 export async function readChoices(backend: Backend, conflict: Conflict): Promise<Choice[]> {
@@ -38,7 +40,7 @@ export async function readChoices(backend: Backend, conflict: Conflict): Promise
     : { entries: [] };
   const all = await Promise.all(lost.map((one) => readVersion(backend, conflict, one, entries)));
   const fieldOf = (one: Version) => (fields ? (one.lost.field ?? undefined) : undefined);
-  return [...new Set(all.map(fieldOf))].map((field) => {
+  const choices = [...new Set(all.map(fieldOf))].map((field) => {
     const current = field ? valueAt(fields, field) : (fields ?? undefined);
     const others = withoutDrafts(all.filter((version) => fieldOf(version) === field));
     const values = [current, ...others.map(({ value }) => value)];
@@ -47,6 +49,15 @@ export async function readChoices(backend: Backend, conflict: Conflict): Promise
       (field === 'body' || values.some((text) => text.includes('\n')));
     return { field, current, others, combined: hasLines ? values.reduce(combineLines) : undefined };
   });
+  return app === OWN_APP && path.startsWith('notes/') ? linkRenames(choices) : choices;
+}
+
+/** Renaming a note also renames its file and sets its title property. */
+function linkRenames(choices: Choice[]): Choice[] {
+  const title = choices.find(({ field }) => field === 'title');
+  const linked = choices.filter(({ field }) => field === 'path' || field === 'properties.title');
+  if (!title || linked.length === 0) return choices;
+  return [{ ...title, linked }, ...choices.filter((one) => one !== title && !linked.includes(one))];
 }
 
 /** A document whose only write was rejected has a conflict, but no history. */
@@ -114,37 +125,42 @@ export async function resolve(
   choice: Choice,
   keep: Version | 'current' | 'both',
 ) {
-  const [{ app, path }, { field, current, others, combined }] = [conflict, choice];
+  const [{ app, path }, { field, others, combined }] = [conflict, choice];
   const [now] = (await backend.call('conflict.list', { app, path })).documents;
   const state = (it?: Api['Contested']) => JSON.stringify([it?.fields, it?.lost]);
   if (state(now) !== state(conflict)) throw new Error('This has just changed. Compare it again.');
-  const write = (value: unknown) =>
-    field
-      ? backend.call('data.update', { app, path, fields: assignment(field, value) })
-      : backend.call('data.set', { app, path, fields: value });
+  const update = (fields: Fields) => backend.call('data.update', { app, path, fields });
   if (typeof keep === 'object') {
-    if (keep.source === 'history') return write(keep.value);
-    return backend.call('conflict.resolve', { app, path, take: keep.lost.id });
+    if (keep.source !== 'history' && !choice.linked) {
+      return backend.call('conflict.resolve', { app, path, take: keep.lost.id });
+    }
+    if (field) return update(assignments(choice, keep));
+    return backend.call('data.set', { app, path, fields: keep.value });
   }
   if (keep === 'both') {
-    if (combined !== undefined) return write(combined);
-    const ops = others.flatMap((version) => copyWith(conflict, field, version.value));
+    if (combined !== undefined) return update(assignments({ ...choice, current: combined }));
+    const ops = others.flatMap((version) => copyWith(conflict, choice, version));
     await backend.call('data.batch', { app, ops });
   }
   // Without `take`, the pod would also dismiss the conflicts of other fields.
-  if (field && conflict.lost.some((lost) => lost.field !== field)) return write(current);
+  if (field && conflict.lost.some((it) => it.field !== field)) return update(assignments(choice));
   return backend.call('conflict.resolve', { app, path });
 }
 
-const assignment = (field: string, value: unknown) => ({
-  [field]: value === undefined ? { $delete: true } : value,
-});
+/** The field updates that store `version`, or else the current value. */
+function assignments({ field = '', current, linked = [] }: Choice, version?: Version): Fields {
+  const value = version ? version.value : current;
+  const fields = { [field]: value === undefined ? { $delete: true } : value };
+  const isSameAuthor = ({ lost }: Version) => lost.device === version?.lost.device;
+  for (const it of linked) Object.assign(fields, assignments(it, it.others.findLast(isSameAuthor)));
+  return fields;
+}
 
-function copyWith(original: Conflict, field: string | undefined, value: unknown): Api['Write'][] {
+function copyWith(original: Conflict, choice: Choice, version: Version): Api['Write'][] {
   const path = original.path.replace(/[^/]+$/, newId());
-  if (!field) return [{ op: 'create', path, fields: value }];
+  if (!choice.field) return [{ op: 'create', path, fields: version.value }];
   return [
     { op: 'create', path, fields: original.fields },
-    { op: 'update', path, fields: assignment(field, value) },
+    { op: 'update', path, fields: assignments(choice, version) },
   ];
 }
