@@ -6,6 +6,7 @@ import { documentOf, plainSummary } from '../model/changes.ts';
 import { appName, findDocument } from '../model/documents.js';
 import { capitalize, dateTime, size } from '../model/format.js';
 import { titleOf } from '../model/values.js';
+import { byPlace } from '../spaces/place-picker.tsx';
 import { durabilityBadge, empty, facts, page, row, time } from '../ui/blocks.js';
 import { button, searchBox } from '../ui/controls.js';
 import { dialog } from '../ui/dialog.js';
@@ -18,7 +19,11 @@ const PAGE = 50;
 const ENTRIES_MAX = 1000;
 
 /** @param {Context} context */
-export function timeline(context) {
+export const timeline = (context) =>
+  page('Timeline', 'What changed, where and when.', byPlace(context, changes));
+
+/** @param {Context} context */
+function changes(context) {
   let [limit, filter] = [PAGE, ''];
   /** @type {Map<string, Promise<string>>} */
   const titles = new Map();
@@ -43,7 +48,7 @@ export function timeline(context) {
     const all = [];
     await context.backend.call(
       'log.tail',
-      { limit: filter ? ENTRIES_MAX : limit + 1 },
+      { limit: filter ? ENTRIES_MAX : limit + 1, ...(context.space && { space: context.space }) },
       { onEvent: (entry) => all.unshift(entry) },
     );
     const matches = all.filter((entry) => `${plainSummary(entry)} ${source(entry)}`.toLowerCase().includes(filter));
@@ -66,7 +71,7 @@ export function timeline(context) {
     filter = words.toLowerCase();
     list.reload();
   });
-  return page('Timeline', 'What changed, where and when.', search, h('div.card', list));
+  return [search, h('div.card', list)];
 }
 
 /** @param {Api['Entry']} entry */
