@@ -13,8 +13,13 @@ const MOVED = 'rhizomeMovedTo';
 /** A later deletion is that of a restored document, which still has the mark. */
 const MARK_VALID_MS = 60_000;
 
+/** Refuses a document with conflicts, because a copy would lack the other versions. */
 export async function readFields({ backend }: Place, path: string): Promise<Fields> {
   const { document } = await backend.call('data.get', { path });
+  if (document.conflicts) {
+    const title = titleOf(document.fields, 'Untitled');
+    throw new Error(`“${title}” has conflicting edits. Resolve them under Conflicts first.`);
+  }
   return Object.fromEntries(Object.entries(fieldsOf(document.fields)).filter(([k]) => k !== MOVED));
 }
 

@@ -29,7 +29,10 @@ type Props = Parent<{
 export function ShareForm({ title, spaces, items, send, onSent, close, children }: Props) {
   const context = usePod();
   const { backend, monitor, signal } = context;
-  const [space, setSpace] = useState<Space>();
+  const writable = spaces.filter(canWrite);
+  // A browser can create a space only on a cloud peer of its own identity.
+  const canCreate = backend.methods.has('peer.list') || monitor.status.devices.length > 1;
+  const [space, setSpace] = useState(canCreate ? undefined : writable.at(0));
   const [role, setRole] = useState<Member['role']>('writer');
   const [sent, setSent] = useState(0);
   const [invite, setInvite] = useState<Invite>();
@@ -52,6 +55,7 @@ export function ShareForm({ title, spaces, items, send, onSent, close, children 
     toast(`Shared with ${space.name}`);
   };
   if (invite) return <InviteResult invite={invite} close={close} />;
+  if (!canCreate && !space) return <p>To share, first link a computer under Settings.</p>;
   return (
     <Form submit="Share" onSubmit={share} onCancel={close}>
       <Field label="Share with">
@@ -59,8 +63,8 @@ export function ShareForm({ title, spaces, items, send, onSent, close, children 
           disabled={sent > 0}
           onChange={(event) => setSpace(spaces.find(({ id }) => id === event.currentTarget.value))}
         >
-          <option value="">Someone new, by link</option>
-          {spaces.filter(canWrite).map((one) => (
+          {canCreate && <option value="">Someone new, by link</option>}
+          {writable.map((one) => (
             <option key={one.id} value={one.id}>
               {`${one.name} (${listText(otherNames(one)) || 'only you so far'})`}
             </option>
@@ -97,6 +101,7 @@ function Summary({ space, items }: { space?: Space; items: string[] }) {
         </details>
       )}
       <small>Earlier versions and everything else stay private.</small>
+      {space && space.role !== 'owner' && <small>Only an owner can stop sharing it.</small>}
     </div>
   );
 }

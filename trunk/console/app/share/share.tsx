@@ -9,7 +9,7 @@ import { OWN_APP } from '../model/documents.js';
 import { size } from '../model/format.js';
 import { attachmentsOf, titleOf } from '../model/values.js';
 import { unbind } from '../spaces/bindings.tsx';
-import { Members } from '../spaces/members.tsx';
+import { Members, showWarnings } from '../spaces/members.tsx';
 import type { Context, Fields, Space } from '../types.js';
 import { confirmAction } from './confirm.tsx';
 import { copyFile, selectFiles } from './copy-files.ts';
@@ -36,7 +36,8 @@ export async function shareNotes(context: Context, notes: Notes) {
     const stop = (close: () => void) => (
       <Button onClick={() => stopSharing(context, notes, space, close)}>Stop sharing</Button>
     );
-    return showPeople(context, title, space, from.writable ? stop : undefined);
+    const mayStop = space.role === 'owner' || (await findBinding(context, paths));
+    return showPeople(context, title, space, from.writable && mayStop ? stop : undefined);
   }
   if (await findBinding(context, paths)) throw new Error(`Part of ${title} is already shared.`);
   const items: string[] = [];
@@ -79,6 +80,7 @@ function ShareNotes({ notes: { title, paths, onMoved }, from, vault, ...form }: 
         <Notice tone="warn">
           A shared note stays in Notes, but its file leaves your folder “{vault}” until you stop
           sharing.
+          {paths.length > 1 && ' If Files asks about these deletions, confirm them.'}
           <label class="check">
             <input type="checkbox" checked={keepsCopy} onChange={() => setKeepsCopy(!keepsCopy)} />
             Keep a separate, private copy there
@@ -100,10 +102,14 @@ async function stopSharing(context: Context, notes: Notes, space: Space, close: 
   if (binding) throw new Error(`It cannot become private while you share “${binding.path}”.`);
   const [from, to] = [await placeOf(backend, space.id), await placeOf(backend)];
   const body = `It becomes private, and is deleted for ${listText(otherNames(space)) || 'others'}.
-    What was shared so far stays in their Trash.`;
+    What was shared so far stays in their Trash. Open invites to ${space.name} stop working.`;
   const moved: string[] = [];
   const question = { title: `Stop sharing ${title}?`, submit: 'Stop sharing', body };
   confirmAction(context, question, async () => {
+    // A person who joined later could still read it in the trash.
+    const { invites } = await backend.call('space.show', { space: space.id });
+    for (const { id: invite } of invites)
+      showWarnings(await backend.call('space.uninvite', { space: space.id, invite }));
     for (const path of paths.slice(moved.length)) moved.push(await moveDocument(from, to, path));
     finish(moved);
   });

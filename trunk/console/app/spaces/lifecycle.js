@@ -6,6 +6,8 @@ import { VERBATIM, field, formDialog, input } from '../ui/controls.js';
 import { fill, h } from '../ui/dom.js';
 import { href } from '../ui/route.js';
 
+const KEEPING = 'This includes the notes that you shared there.';
+
 const NEEDS_KIT = 'RZ-0211';
 const PRECONDITION = 'RZ-0108';
 const UNREACHABLE = ['RZ-0201', 'RZ-0209'];
@@ -59,7 +61,7 @@ export function leaveSpace({ backend, monitor }, space) {
   const [words, force] = [h('textarea', { rows: 3, ...VERBATIM }), h('input', { type: 'checkbox' })];
   const extra = h('div.region');
   const options = { submit: isLast ? 'Delete space' : 'Leave space', kind: /** @type {const} */ ('danger') };
-  formDialog(`Leave ${space.name}?`, options, [h('p', effect), extra], async () => {
+  formDialog(`Leave ${space.name}?`, options, [h('p', effect), h('p', KEEPING), extra], async () => {
     try {
       await backend.call('space.leave', { space: space.id, words: words.value || null, force: force.checked });
     } catch (error) {

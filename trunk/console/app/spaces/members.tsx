@@ -39,7 +39,7 @@ export function Members({ id }: { id: string }) {
   );
 }
 
-function showWarnings({ warnings }: Space) {
+export function showWarnings({ warnings }: Space) {
   if (warnings.length > 0) dialog('Saved').finish(warningNotices(warnings));
 }
 
