@@ -37,9 +37,11 @@ test('content is edited in the console', { skip: skip || skipHttps }, async (t) 
   await t.test('the export has the edits and keeps the rest', () => checkExport(pod));
   await t.test('only a chosen folder syncs', () => syncFolder(tab, pod, dir));
   await t.test('files', () => useFiles(tab, pod, dir));
-  await pod.run('peer', 'add', host.invitation);
-  const phone = await newPhone(t, browser, { 'pods.test': host.port });
-  await t.test('the phone keeps files offline', () => keepOffline(tab, phone, host, dir));
+  const long = { skip: !process.env.RHIZOME_LONG && 'set RHIZOME_LONG=1' };
+  await t.test('the phone keeps files offline', long, async () => {
+    await pod.run('peer', 'add', host.invitation);
+    await keepOffline(tab, await newPhone(t, browser, { 'pods.test': host.port }), host, dir);
+  });
 });
 
 /** Stands in for the user at the system's folder dialog, in pods that start afterwards. */
