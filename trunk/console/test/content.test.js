@@ -2,10 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { chmod, readFile, readdir } from 'node:fs/promises';
-import { delimiter, join } from 'node:path';
+import { readFile, readdir } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { DESKTOP, Tab, skip } from './browser.js';
+import { answerFolderDialog } from './folder-dialog.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { approve, launchFor, newPhone, restart } from './phone.js';
 import { Pod, ROOT, folderWith, until } from './pod.js';
@@ -43,14 +44,6 @@ test('content is edited in the console', { skip: skip || skipHttps }, async (t) 
     await keepOffline(tab, await newPhone(t, browser, { 'pods.test': host.port }), host, dir);
   });
 });
-
-/** Stands in for the user at the system's folder dialog, in pods that start afterwards. */
-async function answerFolderDialog(dir) {
-  const name = process.platform === 'darwin' ? 'osascript' : 'zenity';
-  const programs = await folderWith('bin', { [name]: `#!/bin/sh\necho '${dir}'` });
-  await chmod(join(programs, name), 0o700);
-  process.env.PATH = programs + delimiter + process.env.PATH;
-}
 
 async function editContact(tab, pod) {
   await tab.go('Contacts');

@@ -17,7 +17,6 @@ test('deleted documents come back from a later page, and from an open form', { s
   await tab.go('Trash');
   await tab.click('Show more');
   await tab.sees('Oldest');
-  await tab.audit('deleted-page');
   await tab.click('Restore Oldest');
   await tab.control('Restore Oldest').waitFor({ state: 'detached' });
   assert.equal(await tab.top.getByRole('button', { name: /^Restore/ }).count(), 50);

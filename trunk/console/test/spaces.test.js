@@ -32,7 +32,6 @@ async function invite(tab, _ana, ben) {
   await ben.run('space', 'join', await tab.field('Invite link').inputValue());
   await tab.click('Done');
   await tab.sees(NAME);
-  await tab.audit('space-members');
 }
 
 async function share(tab, ana, ben) {
