@@ -1,13 +1,15 @@
 // Entry point of the phone app: the console's screens over a replica in this browser.
 
+import './style.css';
 import { Monitor } from '../app/monitor.js';
-import { startShell } from '../app/shell.js';
+import { startShell } from '../app/shell/shell.tsx';
 import { errorNotice, splash } from '../app/ui/blocks.js';
 import { button } from '../app/ui/controls.js';
 import { toast } from '../app/ui/dialog.js';
 import { fill } from '../app/ui/dom.js';
 import { replicaBackend } from './backend.js';
 import { cacheApp } from './install.js';
+import { hasInvite, showJoin } from './join.tsx';
 import { layoutFor } from './layout.js';
 import { Replica } from './replica.js';
 import { welcome } from './screens/welcome.js';
@@ -16,7 +18,7 @@ const root = document.getElementById('app') ?? document.body;
 const hasLink = () => location.hash.startsWith('#link=');
 
 // A link that is opened in this tab differs only in its fragment, which loads no page.
-addEventListener('hashchange', () => hasLink() && location.reload());
+addEventListener('hashchange', () => (hasLink() || hasInvite()) && location.reload());
 
 start().catch((error) => {
   const retry = button('Try again', () => location.reload());
@@ -31,9 +33,12 @@ async function start() {
   if (link) history.replaceState(null, '', '#/');
   cacheApp();
   const replica = await Replica.openLinked();
+  if (hasInvite()) return showJoin({ link: location.href, replica });
   if (!replica) return fill(root, welcome(link));
   const backend = await replicaBackend(replica);
-  startShell(root, backend, new Monitor(backend, await backend.call('status', {})), layoutFor(replica));
+  const monitor = new Monitor(backend, await backend.call('status', {}));
+  startShell(root, backend, monitor, layoutFor(replica));
+  backend.offline?.follow(monitor);
   // Any site can open a link, and linking would copy this device's documents to its identity.
   if (link) toast('Code ignored: this device is already set up');
 }

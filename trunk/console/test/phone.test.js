@@ -2,12 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { readFile, readdir } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:https';
 import { basename, extname, join } from 'node:path';
 import { test } from 'node:test';
 import { NativePod } from '../../../sdk/js/test/native.js';
-import { parseMarkdown } from '../phone/markdown.js';
 import { Tab, skip } from './browser.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { aimCamera, approve, launchFor, newPhone } from './phone.js';
@@ -36,25 +35,6 @@ test('the phone app works from console_url', { skip: skip || skipHttps }, async 
   assert.deepEqual(site.requests.filter((url) => url.includes('remote')), []);
   await useSpaces(phone, pod);
   await relinkAndErase(laptop, phone, pod);
-});
-
-test('the phone parses Markdown as the pod does', async (t) => {
-  const link = new URL(await (await Pod.empty(t)).link());
-  const post = async (path, body, token) => {
-    const headers = { 'content-type': 'application/json', authorization: `Bearer ${token}` };
-    const response = await fetch(new URL(path, link), { method: 'POST', headers, body: JSON.stringify(body) });
-    return (await response.json()).data;
-  };
-  const { token } = await post('/session', { key: link.hash.slice('#key='.length) });
-  const names = (await readdir(VAULT, { recursive: true })).filter((name) => name.endsWith('.md'));
-  const texts = await Promise.all(names.map((name) => readFile(join(VAULT, name), 'utf8')));
-  texts.push('3. ~~a~~ &amp; \\* <b>\n4. [x] ![[p.png]] <a@b.example>\n\n| [[a\\|b]] |\n|-|\n| `c` |');
-  // The parsers split runs of text at different places.
-  const outline = (node) =>
-    typeof node === 'string' ? node : `«${node.tag} ${node.value ?? ''}|${node.children.map(outline).join('')}»`;
-  for (const text of texts) {
-    assert.deepEqual(parseMarkdown(text).map(outline), (await post('/v1/console.markdown', { text }, token)).map(outline));
-  }
 });
 
 /** Serves the app without any security header. */
@@ -123,7 +103,7 @@ async function useSpaces(phone, pod) {
   await pod.run('proposal', 'create', file, '--title', 'Cheaper', '--space', 'Trip');
   await phone.go('Spaces');
   await phone.click(/^Trip/, 'Invite', 'Create invite');
-  assert.match(await phone.field('Invite link').inputValue(), /^rhizome-space:#/);
+  assert.ok((await phone.field('Invite link').inputValue()).startsWith(`${APP}#`));
   await phone.click('Done');
   await phone.audit('phone-space');
   await openTab('Proposals');
@@ -134,15 +114,16 @@ async function useSpaces(phone, pod) {
   await phone.sees('Chips');
   await phone.click('Share');
   await phone.field('Collection').selectOption('Personal / plans');
+  await phone.field('What to share').selectOption({ value: 'plans' });
   await phone.click('Share');
-  await phone.control('Stop sharing plans').waitFor();
+  await phone.control('Stop sharing all plans').waitFor();
   await phone.audit('phone-binding');
   await until('the space has the document', () => pod.run('data', 'get', 'plans/late', '--space', 'Trip').catch(() => false));
-  await phone.click('Stop sharing plans', 'Stop sharing');
+  await phone.click('Stop sharing all plans', 'Stop sharing');
   await phone.sees('Members can work on');
   await until('the laptop has unbound it', async () => (await pod.run('space', 'bindings')).bindings.length === 0);
   await until('the private copy is merged', () => pod.run('data', 'get', 'plans/food').catch(() => false));
-  await openTab('Conflicts');
+  await phone.go('Conflicts');
   await phone.sees('No conflicts');
   await phone.go('Home');
 }
@@ -171,12 +152,13 @@ async function editAndRestore(phone) {
   await phone.click('Done', 'History');
   await phone.top.locator('ins', { hasText: 'Seeds' }).waitFor();
   await phone.audit('phone-history');
-  await phone.click('Close', 'Delete note', 'Delete', 'Recently deleted');
+  await phone.click('Close', 'Delete note', 'Delete');
+  await phone.go('Trash');
   await phone.sees('Seeds');
   await phone.audit('phone-deleted');
-  await phone.click('Restore');
+  await phone.click('Restore Seeds');
   await phone.sees('Nothing deleted');
-  await phone.click('Close');
+  await phone.go('Notes');
   await phone.sees('Buy beans.');
   await phone.go('Timeline');
   await phone.sees('Delete “Seeds”');

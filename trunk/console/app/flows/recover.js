@@ -60,11 +60,12 @@ function confirmStep({ backend, monitor }, modal, request, found) {
   const devices = found.devices
     .filter((device) => device.trusted)
     .map((device) => ({ device, box: h('input', { type: 'checkbox' }) }));
+  // This is the time of a checkpoint. Later changes cannot be read before the recovery.
+  const recency = found.last_change_ms
+    ? ` That includes your changes from ${ago(found.last_change_ms)} and any newer ones in it.`
+    : '';
   const fields = [
-    notice(
-      'good',
-      `Found ${found.name}${found.last_change_ms ? `, last changed ${ago(found.last_change_ms)}` : ''}.`,
-    ),
+    notice('good', `Found ${found.name}. Recovery restores everything in this copy.`, recency),
     h(
       'fieldset',
       h('legend', 'Which devices are lost? They will be removed.'),
@@ -90,7 +91,7 @@ function confirmStep({ backend, monitor }, modal, request, found) {
         notice('good', `Restored ${count(result.documents, 'document')}.`),
         holdingNotices(result.holdings),
         result.deleted &&
-          notice('warn', `Later changes deleted ${count(result.deleted.documents, 'document')}. See “Recently deleted”.`),
+          notice('warn', `Later changes deleted ${count(result.deleted.documents, 'document')}. See Trash.`),
         missing > 0 && notice('warn', `${count(missing, 'attachment')} could not be restored.`),
         result.file_damaged && notice('warn', 'The backup file is damaged. Make a new one.'),
         waiting.length > 0 &&

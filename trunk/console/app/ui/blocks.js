@@ -43,7 +43,8 @@ export const badge = (text, tone = 'plain') => h(`span.badge.${tone}`, text);
 /** @param {Api['Durability']} durability */
 export function durabilityBadge(durability) {
   if (durability === 'local') return badge('Saved here', 'warn');
-  return durability === 'copied' ? badge('Copied') : badge('Confirmed', 'good');
+  // A device that is alone commits its own changes, so that level promises no second copy.
+  return badge(durability === 'copied' ? 'Copied' : 'Saved');
 }
 
 /** @type {(tone: Tone, ...children: Child[]) => HTMLElement} */
@@ -71,7 +72,7 @@ export const time = (ms) => h('time', { title: dateTime(ms), 'data-ms': ms }, ag
 
 export function refreshTimes() {
   for (const element of document.querySelectorAll('time'))
-    element.textContent = ago(Number(element.dataset.ms));
+    if (element.dataset.ms) element.textContent = ago(Number(element.dataset.ms));
 }
 
 /** @param {string[]} items */

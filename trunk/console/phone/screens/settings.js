@@ -2,15 +2,20 @@
 
 /** @import { Context } from '../../app/types.js' */
 /** @import { Replica } from '../replica.js' */
+import { createElement } from 'preact';
+import { mount } from '../../app/components/bridge.tsx';
+import { OfflineCard } from '../../app/files/offline-controls.tsx';
 import { trustNotice } from '../../app/flows/link.js';
 import { size } from '../../app/model/format.js';
+import { eraseFormDrafts } from '../../app/records/editor.tsx';
 import { card, notice, page, row } from '../../app/ui/blocks.js';
 import { button, formDialog } from '../../app/ui/controls.js';
 import { h } from '../../app/ui/dom.js';
 import { live } from '../../app/ui/live.js';
 import { isCached } from '../install.js';
+import { scanCode } from '../linking.js';
 import { requestPersistentStorage } from '../replica.js';
-import { syncOf, unsentText } from '../status.js';
+import { isGuest, syncOf, unsentText } from '../status.js';
 
 /** @type {(context: Context, replica: Replica) => Node} */
 export function settings(context, replica) {
@@ -23,6 +28,8 @@ export function settings(context, replica) {
     'Settings',
     'Manage devices, imports and backups on your computer.',
     card('This device', live(context, load, storageRows, 'status')),
+    isGuest(context.monitor.status) && guestCard(),
+    mount(context, createElement(OfflineCard, {})),
     trustNotice(location.host),
     button('Erase this device', () => confirmErase(context, replica), { icon: 'trash' }),
   );
@@ -39,13 +46,20 @@ const storageRows = ({ persistent, cached, bytes }) => [
     : row('warn', 'Storage is not protected', 'The browser may delete it when space runs low.', button('Protect', protect)),
 ];
 
+function guestCard() {
+  const caution = 'Use only a code from your own computer: the documents here are copied to it.';
+  const link = button('Link', () => void scanCode(notice('warn', caution)));
+  const detail = 'Link this phone to Rhizome on a computer to back up your private items.';
+  return h('div.card', row('devices', 'No computer linked', detail, link));
+}
+
 async function protect() {
   if (await requestPersistentStorage()) return;
   throw new Error('The browser declined. Add Rhizome to your home screen, then try again.');
 }
 
 /** @type {(context: Context, replica: Replica) => Promise<void>} */
-async function confirmErase({ monitor }, replica) {
+async function confirmErase({ backend, monitor }, replica) {
   await monitor.refresh();
   const unsent = unsentText(monitor.status);
   const text = [
@@ -58,8 +72,13 @@ async function confirmErase({ monitor }, replica) {
       ? notice('warn', 'Changes that did not sync before this device was removed will be lost.')
       : h('p', 'Afterwards, remove this device under Devices on your computer.'),
   ];
-  formDialog('Erase this device?', { submit: 'Erase', kind: 'danger' }, text, async () => {
+  const guestText = `You have no other device, so you lose your private items and unsent changes.
+    You need a new invite to see shared items again.`;
+  const body = isGuest(monitor.status) ? notice('warn', guestText) : text;
+  formDialog('Erase this device?', { submit: 'Erase', kind: 'danger' }, body, async () => {
     await replica.erase();
+    await backend.offline?.erase();
+    eraseFormDrafts();
     history.replaceState(null, '', '#/');
     location.reload();
   });
