@@ -10,9 +10,18 @@ use crate::names::disk_name;
 use crate::path::{extension, file_name, safe_path};
 use crate::time;
 
-/// Fields that stand elsewhere in the file, or under another name.
-const PLACED: [&str; 8] =
-    ["title", "createdAt", "modifiedAt", "tags", "body", "items", "attachments", "properties"];
+/// Fields that stand elsewhere in the file, or under another name, and the console's sort key.
+const PLACED: [&str; 9] = [
+    "title",
+    "editedMs",
+    "createdAt",
+    "modifiedAt",
+    "tags",
+    "body",
+    "items",
+    "attachments",
+    "properties",
+];
 
 /// Where the Markdown file was that a document came from; none if it came from none.
 #[must_use]
