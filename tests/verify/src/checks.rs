@@ -71,7 +71,7 @@ pub const CHECKS: &[Check] = &[
     },
     Check {
         name: "web",
-        about: "the pure crates build for WebAssembly",
+        about: "the replica builds for WebAssembly; nightly all pure crates",
         daily: true,
         needs: &[WasmTarget],
         run: web::run,

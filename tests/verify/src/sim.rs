@@ -17,30 +17,29 @@ struct Worlds {
     daily: u64,
     /// How many in the long variant.
     long: u64,
-    /// How many more run daily from each of [`HARDER_SEEDS`] on; the long variant has as many of
-    /// those as of the others.
-    harder: u64,
+    /// Whether seeds also run from each of [`HARDER_SEEDS`] on.
+    harder: bool,
 }
 
 /// Plain ones are most; a world with registers takes as long as a hundred of them; scripts of
 /// hostile devices are twenty plays for each seed; groups of voters are quick.
 const WORLDS: &[Worlds] = &[
-    Worlds { flag: None, daily: 10, long: 5_000, harder: 1 },
-    Worlds { flag: Some("--contested"), daily: 1, long: 1_000, harder: 1 },
-    Worlds { flag: Some("--lost"), daily: 1, long: 1_000, harder: 1 },
-    Worlds { flag: Some("--joined"), daily: 1, long: 1_000, harder: 1 },
-    Worlds { flag: Some("--pruned"), daily: 1, long: 1_000, harder: 1 },
-    Worlds { flag: Some("--collected"), daily: 2, long: 1_000, harder: 1 },
-    Worlds { flag: Some("--files"), daily: 4, long: 500, harder: 0 },
-    Worlds { flag: Some("--damaged"), daily: 1, long: 1_000, harder: 1 },
-    Worlds { flag: Some("--worn"), daily: 1, long: 1_000, harder: 1 },
-    Worlds { flag: Some("--restored"), daily: 1, long: 1_000, harder: 1 },
-    Worlds { flag: Some("--overtaken"), daily: 1, long: 1_000, harder: 0 },
-    Worlds { flag: Some("--copied"), daily: 1, long: 1_000, harder: 0 },
-    Worlds { flag: Some("--spaces"), daily: 6, long: 1_000, harder: 0 },
-    Worlds { flag: Some("--registers"), daily: 1, long: 1_000, harder: 0 },
-    Worlds { flag: Some("--hostile"), daily: 1, long: 60, harder: 0 },
-    Worlds { flag: Some("--voters"), daily: 1, long: 5_000, harder: 0 },
+    Worlds { flag: None, daily: 10, long: 5_000, harder: true },
+    Worlds { flag: Some("--contested"), daily: 1, long: 1_000, harder: true },
+    Worlds { flag: Some("--lost"), daily: 1, long: 1_000, harder: true },
+    Worlds { flag: Some("--joined"), daily: 1, long: 1_000, harder: true },
+    Worlds { flag: Some("--pruned"), daily: 1, long: 1_000, harder: true },
+    Worlds { flag: Some("--collected"), daily: 2, long: 1_000, harder: true },
+    Worlds { flag: Some("--files"), daily: 4, long: 500, harder: false },
+    Worlds { flag: Some("--damaged"), daily: 1, long: 1_000, harder: true },
+    Worlds { flag: Some("--worn"), daily: 1, long: 1_000, harder: true },
+    Worlds { flag: Some("--restored"), daily: 1, long: 1_000, harder: true },
+    Worlds { flag: Some("--overtaken"), daily: 1, long: 1_000, harder: false },
+    Worlds { flag: Some("--copied"), daily: 1, long: 1_000, harder: false },
+    Worlds { flag: Some("--spaces"), daily: 6, long: 1_000, harder: false },
+    Worlds { flag: Some("--registers"), daily: 1, long: 1_000, harder: false },
+    Worlds { flag: Some("--hostile"), daily: 1, long: 60, harder: false },
+    Worlds { flag: Some("--voters"), daily: 1, long: 5_000, harder: false },
 ];
 
 /// From these seeds on devices are busy (`tests/sim/src/busy.rs`), and voters unsteady besides
@@ -105,8 +104,10 @@ fn steps(target: &OsString, options: Options) -> Vec<Step> {
         let seeds = format!("{from}..{to}");
         steps.push(program.clone().with(&["--seeds", &seeds]).with(worlds.flag.as_slice()));
     }
-    for worlds in WORLDS.iter().filter(|worlds| worlds.harder > 0 && options.seeds.is_none()) {
-        let many = if options.long { worlds.long } else { worlds.harder };
+    // Most regression seeds are from these ranges, so the default adds only one plain seed of each.
+    let scenarios = WORLDS.iter().filter(|it| it.harder && (options.long || it.flag.is_none()));
+    for worlds in scenarios.filter(|_| options.seeds.is_none()) {
+        let many = if options.long { worlds.long } else { 1 };
         for seeds in HARDER_SEEDS.map(|from| format!("{from}..{}", from + many)) {
             steps.push(program.clone().with(&["--seeds", &seeds]).with(worlds.flag.as_slice()));
         }

@@ -68,7 +68,10 @@ pub fn run(root: &Path, options: Options) -> Outcome {
 fn build(root: &Path, options: Options) -> Outcome {
     let mut build = vec!["build", "--locked", "--quiet", "--profile", "web", "--target", TARGET];
     build.extend(["--target-dir", TARGET_DIR]);
-    build.extend(PURE.iter().chain([&REPLICA]).flat_map(|name| ["-p", *name]));
+    // The pure crates that no page loads would add half as many packages again.
+    build.extend(
+        PURE.iter().filter(|_| options.long).chain([&REPLICA]).flat_map(|name| ["-p", *name]),
+    );
     let step = match toolchain(root) {
         Some(Toolchain::Installed) => Step::cargo(&build).with(&["--config", &without_home()]),
         Some(Toolchain::FromSources) => from_sources(&build),
