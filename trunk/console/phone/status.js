@@ -48,7 +48,8 @@ export function statusReader(replica) {
     }
     return {
       identity: { id: identity, name: replica.identityName },
-      devices,
+      // A guest never chose a device name.
+      devices: devices.length === 1 && !sync.removed ? [{ ...devices[0], name: 'Guest' }] : devices,
       conflicts,
       quarantine: { waiting: await countQuarantined(backend, `${events} ${applied} ${quarantined}`) },
       holdings: spaces.map(holding),
