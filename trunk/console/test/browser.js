@@ -88,7 +88,9 @@ export class Tab {
   }
 
   async click(...names) {
-    for (const name of names) await this.#explain(this.control(name).click());
+    // A busy button may be opening a dialog whose own button has the same name.
+    const idle = this.page.locator(':not([aria-disabled="true"])');
+    for (const name of names) await this.#explain(this.control(name).and(idle).click());
   }
 
   field(label) {
