@@ -76,6 +76,15 @@ test('retargeted links keep their headings and labels', () => {
   assert.equal(replace(text, changes), '[[Hot stew#Salt|it]] [x](../b/Hot%20stew.md#salt) [[Hot stew\\|y]] [[Broth]]');
 });
 
+test('a moved note keeps its relative links to files', () => {
+  const files = ['trip/img/a b.jpg', 'trip/map.png', 'top.png'];
+  const text = '![](img/a%20b.jpg) ![[map.png|90]] ![[top.png]] ![](../top.png) [[Rome]]';
+  assert.equal(
+    replace(text, notes.rebaseLinks(text, files, 'trip', 'old')),
+    '![](../trip/img/a%20b.jpg) ![[trip/map.png|90]] ![[top.png]] ![](../top.png) [[Rome]]',
+  );
+});
+
 test('folders and tags nest, and titles sort as in a dictionary', () => {
   const { entries } = indexOf([
     { title: 'Work' }, { title: 'Éclair', body: '#Food/cake' }, { title: 'apple', tags: ['food'] },

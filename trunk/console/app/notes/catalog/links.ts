@@ -87,10 +87,7 @@ export class LinkIndex {
   /** Points the links with the given names at `target`. Labels and headings stay. */
   retarget(from: Origin, text: string, names: string[], target: Entry): Replacement[] {
     const wiki = this.nameFor(from, target);
-    const url = (target.file ? relative(folderOf(from.file), target.file) : wiki).replace(
-      /[ %()<>]/g,
-      (character) => `%${character.charCodeAt(0).toString(16)}`,
-    );
+    const url = encode(target.file ? relative(folderOf(from.file), target.file) : wiki);
     return linksIn(text)
       .filter(({ name }) => names.includes(name) && this.resolve(from, name)?.path !== target.path)
       .map(({ from, to, isWiki }) => ({ from, to, insert: isWiki ? wiki : url }));
@@ -100,6 +97,18 @@ export class LinkIndex {
     return this.#byName.get(name) ?? [];
   }
 }
+
+/** Keeps the relative links to `files` valid when their note moves between two folders. */
+export function rebaseLinks(text: string, files: string[], before: string, after: string) {
+  return linksIn(text).flatMap(({ from, to, name, isWiki }): Replacement[] => {
+    const file = files.find((it) => fold(it) === fold(join(before, name)));
+    if (!file || fold(file) === fold(isWiki ? name : join(after, name))) return [];
+    return [{ from, to, insert: isWiki ? file : encode(relative(after, file)) }];
+  });
+}
+
+const encode = (path: string) =>
+  path.replace(/[ %()<>]/g, (character) => `%${character.charCodeAt(0).toString(16)}`);
 
 function join(folder: string, path: string) {
   const parts: string[] = [];

@@ -12,6 +12,7 @@ import { propertiesOf } from '../properties/front-matter.ts';
 import { saveProperty } from '../properties/save.ts';
 import type { Catalog } from './catalog.ts';
 import { type Entry, asText, entryOf, folderOf, freeFile, safeName, stemOf } from './entry.ts';
+import { rebaseLinks } from './links.ts';
 
 export class Organizer {
   #root: Backend;
@@ -54,7 +55,10 @@ export class Organizer {
     for (const note of notes.flatMap((it) => this.#catalog.index.get(it) ?? [])) {
       if (folderOf(note.file) === folder) continue;
       const path = this.freeFile(note, folder, stemOf(note.file) || safeName(note.title));
+      const files = vaultFiles(await this.#read(note));
       failed.push(...(await this.#relocate(note, { path })));
+      const plan = (text: string) => rebaseLinks(text, files, folderOf(note.file), folder);
+      await this.#edit(note, 'body', plan).catch(() => failed.push(note));
     }
     return failed;
   }
@@ -122,6 +126,12 @@ export class Organizer {
   #backend({ space }: Address) {
     return space ? inSpace(this.#root, space) : this.#root;
   }
+}
+
+/** The attachments that are files of a vault. They stay in place when their note moves. */
+function vaultFiles({ attachments }: Fields) {
+  const entries = [attachments].flat().map(fieldsOf);
+  return entries.filter(({ version }) => version).map(({ path }) => asText(path));
 }
 
 export const brokenLinks = (notes: Entry[]) =>
