@@ -29,6 +29,7 @@ function indexOf(all) {
 test("Obsidian's syntax is parsed, and HTML stays text", () => {
   for (const [source, expected] of [
     ['> [!tip] Salt\n> Less', 'callout=tip(title(Salt)p(Less))'],
+    ['- [ ] a\n![b](c.jpg)', 'ul(li(task=0(a) embed=c.jpg(b)))'],
     ['> [!NOTE]-', 'callout=note(title(Note))'],
     ['==a== %%no%%$x^2$ for $5 or $6', 'p(mark(a) math=x^2($x^2$) for $5 or $6)'],
     ['%%\na\n\nb\n%%\nc', 'p(c)'],

@@ -130,8 +130,11 @@ function itemStart(token: Token): Tree[] {
   const [first, ...rest] = nodes;
   const box = TASK.exec(token.content.split('\n')[0]);
   if (!box || !token.map || typeof first !== 'string') return nodes;
+  // Later lines stay outside the label, where a tap on them would tick the box.
+  const lineEnd = rest.findIndex((node) => isTag(node, 'br'));
+  const below = lineEnd < 0 ? [] : [' ', ...rest.splice(lineEnd).slice(1)];
   const task = branch('task', [first.replace(TASK, ''), ...rest], String(token.map[0]));
-  return [{ ...task, mark: box[1].trim() }];
+  return [{ ...task, mark: box[1].trim() }, ...below];
 }
 
 /** Turns a quote that starts with `[!type]` into a callout, whose first child is its title. */
