@@ -93,12 +93,13 @@ async function survive({ tab, pod, read, fileHas }) {
   await tab.click(/^Tea/);
   await page.getByRole('article').getByText('green tea').waitFor();
   await tab.click('Edit');
-  const typeOffline = async (text) => {
+  const typeOffline = async (where, text) => {
+    await where.field('Text').waitFor();
     await profile.setOffline(true);
-    await typeAtEnd(tab, text);
-    await tab.sees('Your text is kept in this browser');
+    await typeAtEnd(where, text);
+    await where.sees('Your text is kept in this browser');
   };
-  await typeOffline('honey');
+  await typeOffline(tab, 'honey');
   const url = page.url();
   page.once('dialog', (dialog) => dialog.accept());
   await page.goto('about:blank');
@@ -108,10 +109,16 @@ async function survive({ tab, pod, read, fileHas }) {
   await fileHas('Tea.md', 'honey');
   await until('the editor has the draft', async () => (await editorText(tab)) === 'black tea\nhoney');
 
-  await typeOffline(', lemon');
+  // The tab that stays open takes over the draft of one that closes.
+  const other = Object.assign(new Tab(), { page: await profile.newPage() });
+  await other.page.goto(url);
+  await typeOffline(other, ', lemon');
+  await other.page.close();
   await pod.run('data', 'delete', 'notes/tea');
   await profile.setOffline(false);
   await tab.sees('The note was deleted. Your text is saved as a copy');
+  await tab.click('Tea (my copy)');
+  await tab.field('Text').getByText('lemon').waitFor();
   await typeAtEnd(tab, ', ice');
   await tab.click('Done', 'History');
   await fileHas('Tea (my copy).md', 'black tea\nhoney, lemon, ice');

@@ -79,6 +79,10 @@ async function saveForms({ ben, laptop, phone }) {
 
 async function saveNotes({ ana, laptop, phone }) {
   for (const tab of [laptop, phone]) await openEditor(tab, /^Shopping list/);
+  const second = await phone.page.context().newPage();
+  await second.goto(phone.page.url());
+  await second.locator('.cm-line', { hasText: 'rice' }).locator('[data-name=Ana]').first().waitFor({ state: 'attached' });
+  await second.close();
   await laptop.page.context().setOffline(true);
   await typeAtEnd(laptop, '\njam');
   await ana.run('data', 'update', 'notes/list', 'body=black tea\neggs\nrice');
@@ -125,7 +129,7 @@ async function conflictOffline({ host, ana, laptop, phone }) {
 async function searchWithout(tab, space, title) {
   await tab.go('Notes');
   await tab.fill({ 'Search notes': 'no such words' });
-  await tab.sees('No notes found');
+  await tab.sees('Nothing found');
   await tab.fill({ 'Search notes': 'list' });
   await tab.sees('Private list');
   await tab.sees(`Space ${space} is not available`);

@@ -30,20 +30,23 @@ interface Ranked {
   })[];
 }
 
-async function search(backend: Backend, words: string, offset: number, signal: AbortSignal) {
+/** Without `app` and `collections`, everything is searched. */
+type Query = { words: string; app?: string; collections?: string[] };
+
+async function search(backend: Backend, query: Query, offset: number, signal: AbortSignal) {
   await new Promise((resolve) => setTimeout(resolve, DELAY_MS));
   signal.throwIfAborted();
-  const request = { ranked: true, words, offset, limit: PAGE };
+  const request = { ...query, ranked: true, offset, limit: PAGE };
   const page: Ranked = await backend.call('data.search', request, { signal });
   const isShared = page.documents.some(({ space }) => space);
   return { ...page, spaces: isShared ? (await backend.call('space.list', {})).spaces : [] };
 }
 
-export function Results({ words }: { words: string }) {
-  const { backend } = usePod();
+export function Results(query: Query) {
+  const [{ backend }, { words }] = [usePod(), query];
   const [paging, setPaging] = useState({ words, offset: 0 });
   const offset = paging.words === words ? paging.offset : 0;
-  const state = useLive((signal) => search(backend, words, offset, signal), [words, offset]);
+  const state = useLive((signal) => search(backend, query, offset, signal), [words, offset]);
   const shown = useRef(state.value);
   shown.current = state.value ?? shown.current;
   if (state.error) return <ErrorNotice error={state.error} retry={state.reload} />;

@@ -6,6 +6,9 @@ import type { Draft } from './session.ts';
 
 const PREFIX = 'rhizome-draft:1:';
 
+/** A lock can change hands before its last holder's writes to storage are visible. */
+const STORAGE_DELAY_MS = 500;
+
 const keysUnder = (prefix: string) =>
   Object.keys(localStorage).filter((key) => key.startsWith(prefix));
 
@@ -40,13 +43,21 @@ export class DraftStore {
 
   /** Passes each draft of another tab to `resume`, as soon as that tab has closed. */
   adopt(resume: (draft: Draft) => void) {
-    for (const tab of new Set(keysUnder(this.#identity).map((key) => key.split('/')[0]))) {
-      navigator.locks.request(tab, () => {
-        for (const key of keysUnder(`${tab}/`)) {
-          resume(JSON.parse(localStorage.getItem(key) ?? ''));
-          localStorage.removeItem(key);
-        }
-      });
-    }
+    const known = new Set([this.#tab]);
+    const take = async (tab: string) => {
+      await new Promise((resolve) => setTimeout(resolve, STORAGE_DELAY_MS));
+      for (const key of keysUnder(`${tab}/`)) {
+        resume(JSON.parse(localStorage.getItem(key) ?? ''));
+        localStorage.removeItem(key);
+      }
+    };
+    const awaitTabs = () => {
+      for (const [tab] of keysUnder(this.#identity).map((key) => key.split('/'))) {
+        if (!known.has(tab)) navigator.locks.request(tab, () => take(tab));
+        known.add(tab);
+      }
+    };
+    addEventListener('storage', awaitTabs);
+    awaitTabs();
   }
 }

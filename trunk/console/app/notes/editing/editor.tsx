@@ -112,8 +112,7 @@ function useEditorView(session: NoteSession) {
   }, []);
   const { backend, address } = session;
   useLayoutEffect(() => {
-    const isShared = address.space && backend.methods.has('presence.watch');
-    const cursors = isShared ? sharedCursors(backend, address.path, session.id) : [];
+    const cursors = address.space ? sharedCursors(backend, address.path, session.id) : [];
     view.dispatch({ effects: presence.reconfigure(cursors) });
   }, [address.space, address.path]);
   return { view, host, title };

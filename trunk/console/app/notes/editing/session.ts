@@ -26,6 +26,8 @@ export interface Draft {
   /** The folder of a note that has not been created yet. */
   newIn?: string;
   title?: string;
+  /** Names the copy if the note is gone when the draft is resumed. */
+  savedTitle?: string;
   body?: BufferJson;
 }
 
@@ -57,7 +59,7 @@ export class NoteSession extends Observable {
   #title?: string;
   #newIn?: string;
   /** The fields as last read. They outlive a deletion, for the copy. */
-  #fields: Fields = {};
+  #fields: Fields;
   #tagsBefore?: string[];
   #stampedMs = 0;
   #isScheduled = false;
@@ -70,6 +72,7 @@ export class NoteSession extends Observable {
     this.address = draft.address;
     this.#newIn = draft.newIn;
     this.#title = draft.title;
+    this.#fields = { title: draft.savedTitle };
     this.#buffer = draft.body ? TextBuffer.fromJSON(draft.body) : new TextBuffer('');
   }
 
@@ -99,8 +102,8 @@ export class NoteSession extends Observable {
   }
 
   get draft(): Draft {
-    const { address } = this;
-    return { address, newIn: this.#newIn, title: this.#title, body: this.#buffer.toJSON() };
+    const [savedTitle, body] = [noteTitle(this.#fields), this.#buffer.toJSON()];
+    return { address: this.address, newIn: this.#newIn, title: this.#title, savedTitle, body };
   }
 
   /** The backend of the note's place. */

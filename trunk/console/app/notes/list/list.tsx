@@ -4,7 +4,9 @@ import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { Empty, ErrorNotice, Icon, Notice } from '../../components/blocks.tsx';
 import { Button, LinkButton, SearchBox } from '../../components/controls.tsx';
 import { usePod } from '../../hooks/pod.ts';
+import { OWN_APP } from '../../model/documents.js';
 import { baseName } from '../../model/format.js';
+import { Results } from '../../search/results.tsx';
 import { Warnings } from '../../share/mark.tsx';
 import { href } from '../../ui/route.js';
 import { Actions, share } from '../actions.tsx';
@@ -14,7 +16,6 @@ import { type View, contentsOf, isWithin } from '../catalog/views.ts';
 import { useObserved } from '../observable.ts';
 import { useCatalog, useWorkspace } from '../workspace.ts';
 import { NoteItem, NoteSummary, Paged } from './items.tsx';
-import { Results } from './results.tsx';
 
 /** `current` is the key of the open note. */
 type Props = { view: View; current?: string };
@@ -51,7 +52,7 @@ export function NoteList({ view, current }: Props) {
       <Problems />
       <nav class="items" aria-label="Notes" key={viewKey}>
         {words.trim() ? (
-          <Results {...{ words, current }} />
+          <Results words={words} app={OWN_APP} collections={['notes']} />
         ) : (
           <Contents {...{ view, current, isSelecting }} />
         )}
