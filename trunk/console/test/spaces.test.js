@@ -21,7 +21,7 @@ test('spaces: invites, shared data, proposals, members and the inbox', { skip },
   const host = await Pod.configured(t, { browsers: `127.0.0.1:${await freePort()}` }, '--host');
   await ana.run('peer', 'add', (await host.run('admin', 'invite', 'create')).url);
   const tab = await Tab.open(await launch(t), ana);
-  for (const step of [invite, share, review, conflicts, manage, inbox]) await step(tab, ana, ben, host);
+  for (const step of [invite, share, review, conflicts, unshare, manage, inbox]) await step(tab, ana, ben, host);
 });
 
 async function invite(tab, _ana, ben) {
@@ -90,10 +90,12 @@ async function conflicts(tab, ana, ben, host) {
   const ids = ['Both', 'Theirs', 'Gone'];
   for (const id of ids) await anas('data.set', id, { fields: { title: id, body: 'tea\n' } });
   await until('Ben has them', () => bens('data.get', 'Gone').catch(() => false));
-  await Promise.all([host.stop(), ben.stop()]);
+  await ben.stop();
   await anas('data.update', 'Both', { fields: { body: 'tea\nrice\n', people: 2 } });
   await anas('data.update', 'Theirs', { fields: { body: 'coffee\n' } });
-  await anas('data.delete', 'Gone');
+  // The order at the host decides which version is current.
+  await anas('data.delete', 'Gone', { wait: 'committed' });
+  await host.stop();
   await ben.start();
   await bens('data.update', 'Both', { fields: { people: 3 } });
   for (const text of ['tea\neg', 'tea\neggs\n'])
@@ -122,6 +124,16 @@ async function conflicts(tab, ana, ben, host) {
   await tab.sees('No conflicts');
   const { documents } = await ana.run('data', 'ls', 'notes', ...TRIP);
   assert.deepEqual(documents.flatMap(({ fields }) => fields.people ?? []).sort(), [2, 3]);
+}
+
+async function unshare(tab, ana) {
+  await ana.run('space', 'invite', 'Trip');
+  await tab.go('Notes');
+  await tab.click(/^Theirs/, 'Share', 'Stop sharing');
+  await tab.sees('Open invites to Trip stop working');
+  await tab.click('Stop sharing');
+  await until('it is private', () => ana.run('data', 'get', 'notes/Theirs').catch(() => false));
+  assert.deepEqual((await ana.run('space', 'show', 'Trip')).invites, []);
 }
 
 async function manage(tab, _ana, ben) {
