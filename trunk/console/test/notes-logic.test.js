@@ -29,6 +29,7 @@ function indexOf(all) {
 test("Obsidian's syntax is parsed, and HTML stays text", () => {
   for (const [source, expected] of [
     ['> [!tip] Salt\n> Less', 'callout=tip(title(Salt)p(Less))'],
+    ['- [ ] a\n![b](c.jpg)', 'ul(li(task=0(a) embed=c.jpg(b)))'],
     ['> [!NOTE]-', 'callout=note(title(Note))'],
     ['==a== %%no%%$x^2$ for $5 or $6', 'p(mark(a) math=x^2($x^2$) for $5 or $6)'],
     ['%%\na\n\nb\n%%\nc', 'p(c)'],
@@ -74,6 +75,15 @@ test('retargeted links keep their headings and labels', () => {
   const text = '[[soup#Salt|it]] [x](Soup.md#salt) [[soup\\|y]] [[Broth]]';
   const changes = index.retarget({ file: 'a/x.md' }, text, ['soup', 'Soup.md', 'Broth'], index.entries[0]);
   assert.equal(replace(text, changes), '[[Hot stew#Salt|it]] [x](../b/Hot%20stew.md#salt) [[Hot stew\\|y]] [[Broth]]');
+});
+
+test('a moved note keeps its relative links to files', () => {
+  const files = ['trip/img/a b.jpg', 'trip/map.png', 'top.png'];
+  const text = '![](img/a%20b.jpg) ![[map.png|90]] ![[top.png]] ![](../top.png) [[Rome]]';
+  assert.equal(
+    replace(text, notes.rebaseLinks(text, files, 'trip', 'old')),
+    '![](../trip/img/a%20b.jpg) ![[trip/map.png|90]] ![[top.png]] ![](../top.png) [[Rome]]',
+  );
 });
 
 test('folders and tags nest, and titles sort as in a dictionary', () => {
