@@ -1,12 +1,12 @@
 // Entry point of the desktop console.
 
-import { connect } from './http-backend.js';
+import './style/index.css';
 import { layout } from './layout.js';
-import { hasCode } from './model/error.js';
 import { Monitor } from './monitor.js';
-import { startShell } from './shell.js';
-import { errorNotice, splash } from './ui/blocks.js';
-import { fill, h } from './ui/dom.js';
+import { startShell } from './shell/shell.tsx';
+import { showSignedOut } from './shell/signed-out.tsx';
+import { podBackend } from './transport/backend.ts';
+import { followRestarts, signIn } from './transport/session.ts';
 
 const root = document.getElementById('app') ?? document.body;
 
@@ -14,14 +14,11 @@ const root = document.getElementById('app') ?? document.body;
 addEventListener('hashchange', () => location.hash.startsWith('#key=') && location.reload());
 
 try {
-  const backend = await connect();
-  startShell(root, backend, new Monitor(backend, await backend.call('status', {})), layout);
+  const connection = await signIn();
+  const backend = podBackend(connection);
+  const monitor = new Monitor(backend, await backend.call('status', {}));
+  followRestarts(connection, monitor);
+  startShell(root, backend, monitor, layout);
 } catch (error) {
-  const signIn = ['A console link works once. For a new one, run ', h('code', 'rhizome open'), '.'];
-  fill(
-    root,
-    hasCode(error, 'permission-denied')
-      ? splash('Sign in to your pod', signIn)
-      : splash('The console could not start', '', errorNotice(error)),
-  );
+  showSignedOut(root, error);
 }

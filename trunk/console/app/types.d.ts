@@ -1,6 +1,7 @@
 // The interface between the screens and a pod. The local API's types are generated from
 // docs/format/openapi.json by `npm run types`.
 
+import type { ComponentType } from 'preact';
 import type { components, operations } from '../dist/api.js';
 
 export type Api = components['schemas'];
@@ -14,9 +15,6 @@ export interface Ref {
   app: string;
   path: string;
 }
-
-/** A node of parsed Markdown. `value` is a link target, a list's first number or a task's state. */
-export type MarkdownNode = string | { tag: string; value?: string; children: MarkdownNode[] };
 
 export interface DiffPart {
   change: 'equal' | 'delete' | 'insert';
@@ -34,10 +32,16 @@ export type Methods = {
     event: Exclude<Line<M>, { data: unknown } | { error: unknown }>;
   };
 } & {
-  'console.markdown': { request: { text: string }; answer: MarkdownNode[]; event: never };
+  'console.watch': { request: object; answer: object; event: { event: 'changed' } };
   'console.diff': { request: { before: string; after: string }; answer: DiffPart[]; event: never };
   'console.qr': { request: { text: string }; answer: { svg: string }; event: never };
   'console.storage': { request: object; answer: { attachment_bytes: number }; event: never };
+  'console.folder.pick': { request: object; answer: { dir: string | null }; event: never };
+  'console.folder.add': {
+    request: Api['FolderAddRequest'] & { space?: string };
+    answer: Api['FolderAddAnswer'];
+    event: never;
+  };
   'console.export': { request: { to: string }; answer: { complete: boolean }; event: never };
 };
 
@@ -67,6 +71,8 @@ export interface Backend {
   policies: Partial<Record<string, Policy>>;
   /** The supported import formats. */
   importKinds: Api['ImportKind'][];
+  /** The home folder of the pod's user. */
+  home?: string;
   call<M extends keyof Methods>(
     method: M,
     request: Methods[M]['request'],
@@ -83,6 +89,8 @@ export interface Backend {
     read(reference: unknown, space?: string): Promise<Blob | undefined>;
     store(file: File, space?: string): Promise<{ reference: unknown }>;
   };
+  /** Present if this device has a file's contents only after viewing or pinning it. */
+  offline?: import('./files/offline.ts').OfflineFiles;
   /** The same backend, whose calls fail once the pod has switched to another identity. */
   forIdentity(id: string | undefined): Backend;
 }
@@ -96,13 +104,16 @@ export interface Context {
   space?: string;
 }
 
-export interface Screen {
+export type Screen = {
   id: import('./ui/icons.js').IconName;
   title: string;
-  render(context: Context): Node;
   /** The method without which the screen is omitted. */
   needs: keyof Methods;
-}
+  /** Whether the navigation lists the screen under "Manage". */
+  manage?: boolean;
+  /** Shown beside the title in the navigation. */
+  badge?: ComponentType;
+} & ({ component: ComponentType } | { render(context: Context): Node });
 
 /** What differs between the desktop console and the phone app. */
 export interface Layout {

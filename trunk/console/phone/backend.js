@@ -2,8 +2,9 @@
 
 /** @import { Backend, Policy } from '../app/types.js' */
 /** @import { Replica } from './replica.js' */
+import { OfflineFiles } from '../app/files/offline.ts';
 import { diffWordsWithSpace } from 'diff';
-import { parseMarkdown } from './markdown.js';
+import { isSubscription } from '../app/monitor.js';
 import { statusReader } from './status.js';
 
 /** After this time, two texts are shown as entirely different. */
@@ -19,20 +20,22 @@ export async function replicaBackend(replica) {
   /** @type {Record<string, (request: never, onEvent?: (event: never) => void) => unknown>} */
   const own = {
     status: () => readStatus(backend),
-    'console.markdown': ({ text }) => parseMarkdown(text),
     'console.diff': ({ before, after }) => diff(before, after),
     async 'log.tail'(request, onEvent) {
       (await replica.ask('replica.timeline', JSON.stringify(request))).reverse().forEach(onEvent);
       return {};
     },
   };
+  const offline = new OfflineFiles(() => backend);
   /** @type {Backend} */
   const backend = {
     methods: new Set([...forwarded, ...Object.keys(own)]),
     policies,
     importKinds: [],
-    attachments: replica,
-    async call(method, request, { onEvent, onWarning } = {}) {
+    attachments: offline.keeping(replica),
+    offline,
+    async call(method, request, { signal, onEvent, onWarning } = {}) {
+      if (isSubscription(method)) return replica.watch(method, request, onEvent, signal);
       if (!(method in own)) return replica.ask(method, JSON.stringify(request), onWarning);
       return own[method](/** @type {never} */ (request), onEvent);
     },

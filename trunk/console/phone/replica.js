@@ -8,6 +8,7 @@ import { TAGS, decode, encode } from '../../../sdk/js/src/values.js';
 import { init } from '../../../sdk/js/src/wasm.js';
 import { PodError } from '../app/model/error.js';
 import { parseExact } from '../app/model/values.js';
+import { eraseDrafts } from '../app/notes/editing/drafts.ts';
 
 export { requestPersistentStorage } from '../../../sdk/js/src/platform/persistence.js';
 
@@ -56,6 +57,20 @@ export class Replica {
     await replica.#seat.close();
   }
 
+  /**
+   * Joins a space with a new identity that has only this device.
+   * @param {{ link: string, member_name: string }} request
+   */
+  static async joinAsGuest(request) {
+    const replica = new Replica(await open());
+    localStorage.setItem(IDENTITY_NAME, request.member_name);
+    try {
+      await replica.ask('space.join', JSON.stringify(request));
+    } finally {
+      await replica.#seat.close();
+    }
+  }
+
   /** A host offers its checkpoint on the first connection, and a short history can overtake it. */
   async #awaitCheckpoint() {
     for (let [stalled, before] = [0, 0]; stalled < CHECKPOINT_STALLED_POLLS_MAX; ) {
@@ -80,6 +95,27 @@ export class Replica {
     if (error) throw new PodError(error);
     for (const warning of warnings) onWarning?.(warning);
     return data;
+  }
+
+  /**
+   * Runs a subscription until it fails or `signal` aborts.
+   * @param {string} method
+   * @param {unknown} request
+   * @param {(event: never) => void} [onEvent]
+   * @param {AbortSignal} [signal]
+   * @returns {Promise<never>}
+   */
+  watch(method, request, onEvent, signal) {
+    return new Promise((_, reject) => {
+      signal?.throwIfAborted();
+      /** @param {object} event */
+      const receive = (event) => onEvent?.(/** @type {never} */ (event));
+      const stop = this.#seat.watch(JSON.stringify(request), receive, reject, method);
+      signal?.addEventListener('abort', () => {
+        stop();
+        reject(signal.reason);
+      });
+    });
   }
 
   /** @returns {Promise<SyncState>} */
@@ -118,5 +154,6 @@ export class Replica {
       throw error;
     }
     localStorage.removeItem(IDENTITY_NAME);
+    eraseDrafts();
   }
 }

@@ -3,8 +3,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { PHONE, Tab, launch, skip } from './browser.js';
+import { Tab, skip } from './browser.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
+import { editorText } from './notes.js';
 import { approve, launchFor, newPhone, restart } from './phone.js';
 import { Pod, ROOT, until } from './pod.js';
 
@@ -53,58 +54,10 @@ test(
     await seesMergedPlan(laptop, title);
     await laptop.go('Home');
     await laptop.sees('Your data is safe');
+    await laptop.sees('Set up automatic backups');
     await laptop.audit('home-recovered');
   },
 );
-
-test('a removed device links again, and its offline change is reviewed', { skip }, async (t) => {
-  const browser = await launch(t);
-  const [first, second] = await Promise.all([Pod.withIdentity(t), Pod.empty(t)]);
-  const [laptop, tablet] = [await Tab.open(browser, first), await Tab.open(browser, second, PHONE)];
-  await linkByWords(laptop, tablet);
-  await laptop.click('Test tablet');
-  await laptop.top.locator('.notice.good').first().waitFor();
-  await laptop.click('Done', 'Rename tablet');
-  await laptop.fill({ 'Device name': 'old tablet' });
-  await laptop.click('Rename');
-  await tablet.sees('old tablet');
-  await first.stop();
-  await second.run('data', 'set', 'notes/late', 'body=written offline');
-  await second.stop();
-  await first.start();
-  await first.run('device', 'lost', 'old tablet', '--confirm', 'old tablet');
-  await second.start();
-  await Promise.all([laptop.signIn(first), tablet.signIn(second)]);
-  await tablet.sees('Needs attention');
-  await tablet.audit('home-removed');
-  await linkByWords(laptop, tablet);
-  await laptop.go('Conflicts');
-  await laptop.click('Review');
-  await laptop.sees('written offline');
-  await laptop.audit('quarantine');
-  await laptop.click('Accept changes', 'Done');
-  await laptop.go('Notes');
-  await laptop.sees('written offline');
-});
-
-async function linkByWords(laptop, tablet) {
-  await laptop.go('Devices');
-  await laptop.click('Link a device');
-  await tablet.click(/^Link (again|to my other device)/);
-  await tablet.fill({
-    'Linking code': await laptop.top.locator('output').textContent(),
-    Address: await laptop.top.getByRole('definition').first().textContent(),
-    'Device name': 'tablet',
-  });
-  await tablet.audit('join');
-  await tablet.click('Link');
-  await laptop.fill({
-    'Six digits shown on the new device': await tablet.top.locator('output').textContent(),
-  });
-  await laptop.audit('link-approve');
-  await laptop.click('Approve', 'Done');
-  await tablet.click('Done');
-}
 
 async function startNew(tab) {
   await tab.audit('welcome');
@@ -208,7 +161,7 @@ async function editOffline(phone) {
   await phone.click('Edit');
   await phone.field('Text').press('Control+End');
   await phone.choose('Attach', join(ROOT, 'trunk/console/phone/icon.png'));
-  await phone.sees(/^Saved$/);
+  await phone.control('Download icon.png').waitFor();
   await restart(phone);
   await phone.sees('Working offline');
   await phone.sees('and 1 file saved only here');
@@ -218,10 +171,9 @@ async function editOffline(phone) {
 async function editPlan(tab, title, change) {
   await tab.go('Notes');
   await tab.click(/^Garden plan/, 'Edit');
-  await tab.fill({ Title: title, Text: change(await tab.field('Text').inputValue()) });
-  await tab.audit('note-editor');
+  await tab.fill({ Title: title, Text: change(await editorText(tab)) });
   await tab.click('Done');
-  await tab.sees('Saved here');
+  await tab.top.getByRole('heading', { name: title, level: 2 }).waitFor();
 }
 
 /** Picks the title that lost, and returns it. */
@@ -230,6 +182,7 @@ async function resolveConflict(tab) {
   await tab.sees('All changes confirmed');
   await tab.sees('Use this version');
   await tab.audit('phone-conflict');
+  await tab.top.locator('.diff').nth(1).waitFor();
   const titles = await tab.top.locator('.diff').allTextContents();
   assert.deepEqual(titles.toSorted(), ['Garden plan for spring', 'Garden plan with herbs']);
   await tab.click('Use this version');

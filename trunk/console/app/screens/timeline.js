@@ -2,9 +2,11 @@
 
 /** @import { Api, Context } from '../types.js' */
 import { openDocument } from '../data/drawer.js';
+import { documentOf, plainSummary } from '../model/changes.ts';
 import { appName, findDocument } from '../model/documents.js';
 import { capitalize, dateTime, size } from '../model/format.js';
 import { titleOf } from '../model/values.js';
+import { byPlace } from '../spaces/place-picker.tsx';
 import { durabilityBadge, empty, facts, page, row, time } from '../ui/blocks.js';
 import { button, searchBox } from '../ui/controls.js';
 import { dialog } from '../ui/dialog.js';
@@ -17,14 +19,19 @@ const PAGE = 50;
 const ENTRIES_MAX = 1000;
 
 /** @param {Context} context */
-export function timeline(context) {
+export const timeline = (context) =>
+  page('Timeline', 'What changed, where and when.', byPlace(context, changes));
+
+/** @param {Context} context */
+function changes(context) {
   let [limit, filter] = [PAGE, ''];
   /** @type {Map<string, Promise<string>>} */
   const titles = new Map();
   /** @param {Api['Entry']} entry */
   const withTitle = async (entry) => {
     const ref = documentOf(entry);
-    if (!ref) return { entry, text: entry.summary };
+    const summary = plainSummary(entry);
+    if (!ref) return { entry, text: summary };
     const key = `${ref.app} ${ref.path}`;
     const title =
       titles.get(key) ??
@@ -34,17 +41,17 @@ export function timeline(context) {
       );
     titles.set(key, title);
     const name = (await title).slice(0, 80);
-    return { entry, text: name ? entry.summary.replace(ref.path, () => `“${name}”`) : entry.summary };
+    return { entry, text: name ? summary.replace(ref.path, () => `“${name}”`) : summary };
   };
   const load = async () => {
     /** @type {Api['Entry'][]} */
     const all = [];
     await context.backend.call(
       'log.tail',
-      { limit: filter ? ENTRIES_MAX : limit + 1 },
+      { limit: filter ? ENTRIES_MAX : limit + 1, ...(context.space && { space: context.space }) },
       { onEvent: (entry) => all.unshift(entry) },
     );
-    const matches = all.filter((entry) => `${entry.summary} ${source(entry)}`.toLowerCase().includes(filter));
+    const matches = all.filter((entry) => `${plainSummary(entry)} ${source(entry)}`.toLowerCase().includes(filter));
     return {
       entries: await Promise.all(matches.slice(0, limit).map(withTitle)),
       more: matches.length > limit,
@@ -64,20 +71,11 @@ export function timeline(context) {
     filter = words.toLowerCase();
     list.reload();
   });
-  return page('Timeline', 'What changed, where and when.', search, h('div.card', list));
+  return [search, h('div.card', list)];
 }
 
 /** @param {Api['Entry']} entry */
 const source = ({ device, app }) => (app ? `${device} · ${appName(app)}` : device);
-
-/**
- * The first document that an entry's summary names.
- * @param {Api['Entry']} entry
- */
-function documentOf({ app, summary }) {
-  const path = /[^\s,`]+\/[^\s,`]+/.exec(summary)?.[0];
-  return app && path ? { app, path } : undefined;
-}
 
 /** @type {(context: Context, entry: Api['Entry'], text: string) => Node} */
 function entryRow(context, entry, text) {
