@@ -1,0 +1,1 @@
+//! CardDAV, CalDAV and WebDAV over the documents and folders of a pod.
