@@ -1,6 +1,6 @@
 //! An owner continues a space from a backup or a phone that does not know the newest member.
 
-use super::{admit, empty, eventually, person, reads, refused, run, write};
+use super::{admit, empty, eventually, invite, person, reads, refused, run, write};
 use crate::support::{Node, World, add_peer, link, skip};
 use rhizome_api::{DeviceKind, Empty, RecoveryKit};
 use std::path::PathBuf;
@@ -141,12 +141,10 @@ async fn a_member_on_the_release_syncs_after_a_restore() {
 async fn status_names_a_step_when_a_limit_keeps_changes_blocked() {
     let world = World::new();
     let Survivors { ana, mut ben, .. } = continued_on_phone(&world).await;
-    // With the link for Ben, no invite is left for a placeholder.
-    for _ in 1..rhizome_identity::INVITES_MAX {
-        run(&ana, "space invite Trip");
-    }
+    // No invite is left for a placeholder. Ben may connect as soon as he starts.
+    let links = [(); rhizome_identity::INVITES_MAX].map(|()| invite(&ana, ""));
     ben.start().await;
-    admit(&ana, &ben);
+    run(&ben, &format!("space join {}", links[0]));
     let step = "space remove Trip Ben";
     eventually(&ana, "status", |status| status.to_string().contains(step)).await;
     run(&ana, step);
