@@ -34,6 +34,9 @@ const DORMANT_WAIT: Duration = Duration::from_secs(1);
 /// How long a peer that is asked may say nothing before the next one is.
 const SILENCE_MAX: Duration = Duration::from_secs(30);
 
+/// How often copies are requested again after a connection changed during the request.
+const RECONNECT_RETRIES: usize = 2;
+
 /// How long nothing may arrive from devices that are there before they are taken to have no more.
 const ARRIVAL_WAIT: Duration = Duration::from_secs(1);
 
@@ -237,8 +240,7 @@ pub async fn mend(
             wait_for_arrivals(identity).await?;
             reading = read(identity, events).await?;
         }
-        let wanted = Repair { lost: reading.lost.clone(), gaps: reading.gaps_to_fill() };
-        let from = ask(identity, wanted, events).await?;
+        let from = request_copies(identity, &reading, events).await?;
         let facts = Facts::of(identity).await?;
         let found = damage(&reading, &from, &|device| facts.name(device));
         let is_stuck = from.iter().all(Option::is_none);
@@ -321,6 +323,36 @@ async fn wait_for_arrivals(identity: &Identity) -> Result<(), ApiError> {
         }
         tokio::time::sleep(LOOK_PAUSE).await;
     }
+}
+
+/// Requests the lost parts. The replica skips a peer whose connection is replaced, as happens when
+/// both sides dial at once, so the remaining parts are then requested again.
+async fn request_copies(
+    identity: &Identity,
+    reading: &Reading,
+    events: Option<&Events>,
+) -> Result<Vec<Option<Source>>, ApiError> {
+    let mut from = vec![None; reading.lost.len()];
+    for retries_left in (0..=RECONNECT_RETRIES).rev() {
+        let before = connections(identity).await?;
+        let open = Vec::from_iter((0..from.len()).filter(|at| from[*at].is_none()));
+        let lost = open.iter().map(|at| reading.lost[*at].clone()).collect();
+        let found = ask(identity, Repair { lost, gaps: reading.gaps_to_fill() }, events).await?;
+        open.into_iter().zip(found).for_each(|(at, source)| from[at] = source);
+        let was_stable = before.is_some() && before == connections(identity).await?;
+        if retries_left == 0 || was_stable || !from.contains(&None) {
+            break;
+        }
+        wait_for_others(identity, events).await?;
+    }
+    Ok(from)
+}
+
+/// The ids of the current connections, or `None` while a handshake is in progress.
+async fn connections(identity: &Identity) -> Result<Option<Vec<u64>>, ApiError> {
+    let ids = Vec::from_iter(identity.links().values().map(|(id, _)| *id));
+    let peers = identity.handle.look(|replica, _| replica.status().peers).await?;
+    Ok((peers.iter().filter(|peer| peer.greeted).count() == ids.len()).then_some(ids))
 }
 
 /// Has the replica get good copies; one who is asked and says nothing is not waited for.
