@@ -42,7 +42,7 @@ pub struct Options {
 #[derive(Debug, PartialEq)]
 enum Request {
     Run(Vec<&'static Check>, Options),
-    Setup(Vec<&'static Check>),
+    Setup(Vec<&'static Check>, Options),
     List,
 }
 
@@ -60,10 +60,12 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match parse(&arguments) {
         Ok(Request::Run(checks, options)) => run(&checks, options, &root()),
-        Ok(Request::Setup(checks)) => match setup::prepare(&checks, &root()).is_empty() {
-            true => ExitCode::SUCCESS,
-            false => ExitCode::FAILURE,
-        },
+        Ok(Request::Setup(checks, options)) => {
+            match setup::prepare(&checks, &root(), options.long).is_empty() {
+                true => ExitCode::SUCCESS,
+                false => ExitCode::FAILURE,
+            }
+        }
         Ok(Request::List) => {
             print!("{}", list());
             eprintln!("\n{USAGE}");
@@ -104,7 +106,7 @@ fn parse(arguments: &[String]) -> Result<Request, String> {
     if named.is_empty() {
         named = CHECKS.iter().filter(|check| check.daily || options.long).collect();
     }
-    Ok(if setup_only { Request::Setup(named) } else { Request::Run(named, options) })
+    Ok(if setup_only { Request::Setup(named, options) } else { Request::Run(named, options) })
 }
 
 /// Reads `FROM..TO`.
@@ -123,7 +125,7 @@ fn list() -> String {
 }
 
 fn run(checks: &[&'static Check], options: Options, root: &Path) -> ExitCode {
-    let missing = setup::prepare(checks, root);
+    let missing = setup::prepare(checks, root, options.long);
     let (mut outcomes, mut beside) = (Vec::new(), Vec::new());
     for &check in checks {
         let (root, skipped) = (root.to_owned(), missing.skip(check));
@@ -196,7 +198,7 @@ mod tests {
     fn names(request: Request) -> (Vec<&'static str>, Options) {
         match request {
             Request::Run(checks, options) => (checks.iter().map(|one| one.name).collect(), options),
-            Request::Setup(_) | Request::List => (Vec::new(), Options::default()),
+            Request::Setup(..) | Request::List => (Vec::new(), Options::default()),
         }
     }
 

@@ -11,16 +11,25 @@ use std::path::{Path, PathBuf};
 const CHECKS: [&str; 4] = ["unit", "it", "browsers", "hosting"];
 
 /// The name that tests use, the conda-forge package, and the executable in it.
-const CONDA: [(&str, &str, &str); 3] = [
+const CONDA: [(&str, &str, &str); 4] = [
     ("ipfs", "kubo>=0.40", "ipfs"),
     ("minio", "minio-server>=2025", "minio"),
     ("node22", "nodejs=22", "node"),
+    ("rclone", "rclone>=1.70", "rclone"),
+];
+
+/// The executable, its PyPI requirement, and whether only nightly tests use it.
+const PYPI: [(&str, &str, bool); 3] = [
+    ("vdirsyncer", "vdirsyncer~=0.21.0", false),
+    ("radicale", "radicale~=3.9.0", true),
+    ("caldav-server-tester", "caldav-server-tester~=1.7.0", true),
 ];
 
 /// The executable and its Debian package. `.ci/run` installs these.
-const DEBIAN: [(&str, &str); 10] = [
+const DEBIAN: [(&str, &str); 11] = [
     ("fusermount3", "fuse3"),
     ("ip", "iproute2"),
+    ("litmus", "litmus"),
     ("mkfs.exfat", "exfatprogs"),
     ("mount.exfat-fuse", "exfat-fuse"),
     ("nft", "nftables"),
@@ -37,7 +46,7 @@ dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x --strip-components=3 ./usr/bin
 rm prometheus_*.deb"#;
 
 /// Installs the programs that need no root in the target directory, and reports the rest.
-pub fn prepare(checks: &[&Check], root: &Path) {
+pub fn prepare(checks: &[&Check], root: &Path, is_nightly: bool) {
     if !checks.iter().any(|check| CHECKS.contains(&check.name)) {
         return;
     }
@@ -51,6 +60,14 @@ pub fn prepare(checks: &[&Check], root: &Path) {
             }
             Some(Outcome::Failed { output }) => println!("{output}"),
             Some(_) => {}
+        }
+    }
+    for (name, requirement, nightly_only) in PYPI {
+        if (is_nightly || !nightly_only)
+            && is_missing(name)
+            && let Outcome::Failed { output } = install_from_pypi(name, requirement, root)
+        {
+            println!("{output}Tests that need {name} are skipped. They need Python with venv.");
         }
     }
     if is_missing("promtool") {
@@ -87,6 +104,18 @@ fn install(conda: &str, (name, package, executable): (&str, &str, &str), root: &
         .with(&["--override-channels", "--channel", "conda-forge", package]);
     let link = Step::program("ln").with(&["-sf", &format!("{prefix}/bin/{executable}"), &link]);
     all(&[create, link], root, false)
+}
+
+fn install_from_pypi(name: &str, requirement: &str, root: &Path) -> Outcome {
+    println!("Installing {name}");
+    let link = folder(root).join(name).display().to_string();
+    let prefix = format!("{link}.env");
+    let steps = [
+        Step::program("python3").with(&["-m", "venv", &prefix]),
+        Step::program(format!("{prefix}/bin/pip")).with(&["install", "--quiet", requirement]),
+        Step::program("ln").with(&["-sf", &format!("{prefix}/bin/{name}"), &link]),
+    ];
+    all(&steps, root, false)
 }
 
 #[cfg(test)]

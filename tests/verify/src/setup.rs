@@ -13,7 +13,7 @@ const ERROR_LINES_MAX: usize = 6;
 pub struct Missing(Vec<Tool>);
 
 /// Installs the prerequisites of `checks` as far as possible.
-pub fn prepare(checks: &[&Check], root: &Path) -> Missing {
+pub fn prepare(checks: &[&Check], root: &Path, is_nightly: bool) -> Missing {
     let tools: BTreeSet<Tool> = checks.iter().flat_map(|check| check.needs).copied().collect();
     let mut missing = Vec::new();
     for tool in tools {
@@ -22,7 +22,7 @@ pub fn prepare(checks: &[&Check], root: &Path) -> Missing {
             missing.push(tool);
         }
     }
-    crate::programs::prepare(checks, root);
+    crate::programs::prepare(checks, root, is_nightly);
     let missing = Missing(missing);
     if !missing.is_empty() {
         println!("{}", missing.report(checks));
