@@ -1,5 +1,6 @@
 //! The methods that the owner token may call: those whose policy allows it, and the console's own.
 
+use crate::picker::Purpose;
 use crate::{Site, changes, diff, export, session};
 use axum::body::Bytes;
 use axum::http::{HeaderMap, HeaderValue};
@@ -7,7 +8,7 @@ use futures_util::stream::{self, BoxStream, StreamExt};
 use qrcode::QrCode;
 use qrcode::render::svg;
 use rhizome_api::policy::{self, Console};
-use rhizome_api::{ApiError, Envelope, FolderAdd, Method, Problem, schema_name};
+use rhizome_api::{ApiError, Envelope, FolderAdd, Method, Problem, SitePublish, schema_name};
 use rhizome_home::client::IDENTITY_HEADER;
 use rhizome_home::clock;
 use rhizome_http::owner::caller_of;
@@ -29,6 +30,7 @@ const PING: &str = "console.ping";
 const LINK: &str = "console.link";
 const FOLDER_PICK: &str = "console.folder.pick";
 const FOLDER_ADD: &str = "console.folder.add";
+const SITE_PUBLISH: &str = "console.site.publish";
 
 /// A call that arrives in a subscription or through the tunnel.
 #[derive(Deserialize)]
@@ -70,7 +72,7 @@ pub(crate) fn lines(reply: Reply) -> BoxStream<'static, Bytes> {
 
 pub(crate) fn names(site: &Site) -> Vec<&'static str> {
     let mut names: Vec<_> = policy::for_console().map(|(name, _)| name).collect();
-    names.extend([DIFF, QR, STORAGE, WATCH, PING, LINK, FOLDER_PICK, FOLDER_ADD]);
+    names.extend([DIFF, QR, STORAGE, WATCH, PING, LINK, FOLDER_PICK, FOLDER_ADD, SITE_PUBLISH]);
     names.extend(site.console().export_program.get().map(|_| EXPORT));
     names
 }
@@ -98,12 +100,24 @@ pub(crate) async fn call(
             json!({ "url": session::link(site.address, &key) })
         }
         (FOLDER_PICK, _) => {
-            let dir = site.console().picker.pick(request["purpose"] != "backup").await?;
+            let purpose = match request["purpose"].as_str() {
+                Some("backup") => Purpose::Backup,
+                Some("site") => Purpose::Site,
+                _ => Purpose::Sync,
+            };
+            let dir = site.console().picker.pick(purpose).await?;
             json!({ "dir": dir })
         }
         (FOLDER_ADD, _) => {
-            site.console().picker.check(text(&request, "dir")?)?;
+            site.console().picker.check(Purpose::Sync, text(&request, "dir")?)?;
             return Ok(answer(caller, FolderAdd::NAME, request.to_string().into()).await);
+        }
+        (SITE_PUBLISH, _) => {
+            site.console().picker.check(Purpose::Site, text(&request, "folder")?)?;
+            let mut request = request;
+            // The dialog does not show hidden files, so the user has not chosen them.
+            request["hidden"] = false.into();
+            return Ok(answer(caller, SitePublish::NAME, request.to_string().into()).await);
         }
         (DIFF, _) => {
             let (before, after) = (text(&request, "before")?, text(&request, "after")?);

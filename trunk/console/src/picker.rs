@@ -32,16 +32,32 @@ const DIALOGS: &[(&str, &[&str])] = if cfg!(target_os = "macos") {
     ]
 };
 
+/// What the user chose a directory for. A choice permits nothing else.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(crate) enum Purpose {
+    Sync,
+    Backup,
+    Site,
+}
+
 #[derive(Default)]
 pub(crate) struct Picker {
     /// The latest choice. It is locked while a dialog is open.
-    chosen: Mutex<Option<String>>,
+    chosen: Mutex<Option<(Purpose, String)>>,
 }
 
 impl Picker {
     /// Returns the user's choice, or `None` if they cancel. Dropping the future closes the dialog.
-    /// Only a choice `for_sync` passes [`Picker::check`].
-    pub(crate) async fn pick(&self, for_sync: bool) -> Result<Option<String>, ApiError> {
+    pub(crate) async fn pick(&self, purpose: Purpose) -> Result<Option<String>, ApiError> {
+        let hint = match purpose {
+            Purpose::Sync => "rhizome folder add FOLDER",
+            Purpose::Backup => "type the folder's path",
+            Purpose::Site => "rhizome site publish FOLDER",
+        };
+        self.show_dialog(purpose).await.map_err(|error| error.hint(hint))
+    }
+
+    async fn show_dialog(&self, purpose: Purpose) -> Result<Option<String>, ApiError> {
         let mut chosen = self.chosen.try_lock().map_err(|_| failed("one is open already"))?;
         *chosen = None;
         for (program, arguments) in DIALOGS {
@@ -49,7 +65,7 @@ impl Picker {
             match command.args(*arguments).stdin(Stdio::null()).kill_on_drop(true).output().await {
                 Ok(output) => {
                     let dir = choice(output)?;
-                    *chosen = dir.clone().filter(|_| for_sync);
+                    *chosen = dir.clone().map(|dir| (purpose, dir));
                     return Ok(dir);
                 }
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -60,12 +76,13 @@ impl Picker {
         Err(failed(&format!("it needs the program {}", programs.join(" or "))))
     }
 
-    /// Fails unless `dir` is the user's latest choice.
-    pub(crate) fn check(&self, dir: &str) -> Result<(), ApiError> {
-        if self.chosen.try_lock().is_ok_and(|chosen| chosen.as_deref() == Some(dir)) {
+    /// Fails unless `dir` is the user's latest choice, and was chosen for `purpose`.
+    pub(crate) fn check(&self, purpose: Purpose, dir: &str) -> Result<(), ApiError> {
+        let wanted = Some((purpose, dir.to_owned()));
+        if self.chosen.try_lock().is_ok_and(|chosen| *chosen == wanted) {
             return Ok(());
         }
-        let message = "the console can only sync a folder that you chose in the folder dialog";
+        let message = "the console can only use a folder that you chose in the folder dialog";
         Err(ApiError::new(Problem::NOT_PERMITTED, message))
     }
 }
@@ -90,5 +107,4 @@ fn choice(output: Output) -> Result<Option<String>, ApiError> {
 
 fn failed(cause: &str) -> ApiError {
     ApiError::new(Problem::LOCAL_FILE, format!("cannot show a folder dialog: {cause}"))
-        .hint("rhizome folder add FOLDER")
 }
