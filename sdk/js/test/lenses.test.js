@@ -89,7 +89,7 @@ test('the data of another app needs consent', { skip }, async (t) => {
     await assert.rejects(db.withSchema(TODO).collection('todos').get(), /belongs to org.example.todo/);
   }
   const { address } = await pod.ask('app.list', {});
-  await assert.rejects(requestAccess({ app: KANBAN.app, address, read: ['/org.rhizome.pod/notes'] }), denied);
+  await assert.rejects(requestAccess({ app: KANBAN.app, address, read: ['/org.rhizome.pod/imports'] }), denied);
   const asking = requestAccess({ app: KANBAN.app, address, write: [TODOS] });
   await pod.decide({ read: [TODOS] });
   const access = await asking;

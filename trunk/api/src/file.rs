@@ -85,6 +85,25 @@ pub struct StoreAnswer {
     pub reference: serde_json::Value,
 }
 
+/// Reads a range of an attachment. In a vault, an app that may write notes needs access to the
+/// folder to read the attachments of documents that it can change.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct AttachmentRequest {
+    /// The app name. Defaults to the pod's own app.
+    #[serde(default)]
+    pub app: Option<String>,
+    /// The path of the document.
+    pub path: String,
+    /// A JSON pointer to the reference in the document's fields, such as `/attachments/0/content`.
+    pub pointer: String,
+    /// The position of the first byte.
+    #[serde(default)]
+    pub offset: u64,
+    /// Maximum number of bytes.
+    #[serde(default)]
+    pub length: Option<u64>,
+}
+
 /// Restores missing attachments from files on the pod's computer. Ignores other files and changes
 /// no documents.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]

@@ -395,6 +395,9 @@ methods! {
     /// Lists authorized apps.
     AppList = "app.list": Empty => app::ListAnswer
         { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Lists the requests of apps that can access the user's own collections or folders.
+    AppAudit = "app.audit": operations::AuditLogRequest => operations::AuditLogAnswer
+        { apps: No, space: No, lens: No, console: No, audit: No };
     /// Revokes an app's access immediately.
     AppRevoke = "app.revoke": app::RevokeRequest => app::RevokeAnswer
         { apps: No, space: No, lens: No, console: Yes, audit: No };
@@ -663,6 +666,9 @@ methods! {
     /// Stores a file that `file.save` wrote as an attachment again, here or in another pod.
     FileStore = "file.store": file::StoreRequest => file::StoreAnswer
         { apps: No, space: Named, lens: No, console: File("/from"), audit: No };
+    /// Reads a range of a document's attachment.
+    FileRead = "file.read": file::AttachmentRequest => files::ReadAnswer
+        { apps: Paths, space: Bindable(Plain), lens: Refused, console: No, audit: No };
     /// Restores missing attachments from their original files.
     FileMend = "file.mend": file::MendRequest => file::MendAnswer
         { apps: No, space: Named, lens: No, console: No, audit: No };

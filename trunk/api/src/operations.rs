@@ -2,6 +2,7 @@
 
 use crate::Secret;
 use crate::admin::Tenant;
+use crate::{ApiError, Problem};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -87,6 +88,29 @@ pub struct AuditLogRequest {
     pub limit: Option<u32>,
 }
 
+impl AuditLogRequest {
+    /// The number of entries on a full page.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the limit is out of range.
+    pub fn page_size(&self) -> Result<usize, ApiError> {
+        match self.limit.unwrap_or(50) {
+            limit @ 1..=10_000 => Ok(limit as usize),
+            _ => Err(ApiError::new(Problem::INVALID, "the limit must be 1 to 10000")),
+        }
+    }
+
+    /// Whether `before` and `search` select the entry.
+    #[must_use]
+    pub fn matches(&self, entry: &AuditEntry) -> bool {
+        let search = self.search.as_deref().unwrap_or_default().to_lowercase();
+        let texts = [&entry.actor, &entry.action].into_iter().chain(&entry.error);
+        self.before.is_none_or(|before| entry.number < before)
+            && texts.chain(entry.details.values()).any(|text| text.to_lowercase().contains(&search))
+    }
+}
+
 /// A page of the audit log.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct AuditLogAnswer {
@@ -96,7 +120,7 @@ pub struct AuditLogAnswer {
     pub next: Option<u64>,
 }
 
-/// An administrative action.
+/// An administrative action, or an app's request.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct AuditEntry {
     /// The position in the log, from 1.
@@ -104,6 +128,7 @@ pub struct AuditEntry {
     /// When the action started, in Unix milliseconds.
     pub at_ms: u64,
     /// `local` for the command line and the local API, or `web` with session and client address.
+    /// In `app.audit`, the app name.
     pub actor: String,
     /// The method name.
     pub action: String,

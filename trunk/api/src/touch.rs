@@ -1,7 +1,7 @@
 //! The paths that a request reads and writes, which an app's grant must cover.
 
 use crate::data::{self, Write};
-use crate::{Method, changes, conflict, list, presence, search, text};
+use crate::{Method, changes, conflict, file, list, presence, search, text};
 
 /// One access that a request makes. Paths are not validated yet.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -83,6 +83,7 @@ touches! {
     data::UpdateRequest: |it| [Touch::Write(&it.path)];
     data::WaitRequest: |_| [];
     data::WatchRequest: |it| [Touch::ReadEither { path: &it.path, group: it.selection.group }];
+    file::AttachmentRequest: |it| [Touch::Read(&it.path)];
     list::EditRequest: |it| [Touch::Write(&it.path)];
     presence::SetRequest: |it| [Touch::Topic(&it.path)];
     presence::WatchRequest: |it| [Touch::Topic(&it.path)];

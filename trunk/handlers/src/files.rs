@@ -2,6 +2,7 @@
 //!
 //! These handlers never resolve concurrent versions: a pod that syncs the folder does that.
 
+mod attachment;
 pub(crate) mod browse;
 pub(crate) mod content;
 pub(crate) mod edit;
@@ -13,6 +14,7 @@ pub(crate) mod restore;
 mod versions;
 mod writer;
 
+pub use attachment::read_attachment;
 pub use expire::{Expired, Expiry};
 pub use folders::{find_folder, folder_info, folder_name, folders, save_folder};
 pub(crate) use notes::check_bindable;

@@ -15,9 +15,6 @@ const VERSION: u8 = 1;
 /// Each change rewrites one chunk. Entry numbers depend on this value.
 const CHUNK_ENTRIES: u64 = 128;
 
-const LIMIT_DEFAULT: u32 = 50;
-const LIMIT_MAX: u32 = 10_000;
-
 /// A write is retried only because another one succeeded.
 const ATTEMPTS_MAX: usize = 256;
 
@@ -51,15 +48,11 @@ pub fn record(records: &dyn Records, entry: &mut AuditEntry) {
 ///
 /// Fails if the limit is out of range, or the page starts in an unreadable record.
 pub fn read(records: &dyn Records, request: &AuditLogRequest) -> Result<AuditLogAnswer, ApiError> {
-    let limit = request.limit.unwrap_or(LIMIT_DEFAULT);
-    if !(1..=LIMIT_MAX).contains(&limit) {
-        return Err(ApiError::new(Problem::INVALID, format!("the limit must be 1 to {LIMIT_MAX}")));
-    }
+    let limit = request.page_size()?;
     let unreadable = |error: io::Error| {
         ApiError::new(Problem::LOCAL_FILE, "cannot read the audit log").caused_by(&error)
     };
     let before = request.before.unwrap_or(u64::MAX);
-    let search = request.search.as_deref().unwrap_or_default().to_lowercase();
     let page = |entries: Vec<AuditEntry>| AuditLogAnswer {
         next: entries.last().map(|entry| entry.number),
         entries,
@@ -72,8 +65,8 @@ pub fn read(records: &dyn Records, request: &AuditLogRequest) -> Result<AuditLog
             return if entries.is_empty() { Err(corrupt(index)) } else { Ok(page(entries)) };
         };
         for entry in chunk.into_iter().rev() {
-            if entry.number < before && contains(&entry, &search) {
-                if entries.len() == limit as usize {
+            if request.matches(&entry) {
+                if entries.len() == limit {
                     return Ok(page(entries));
                 }
                 entries.push(entry);
@@ -143,11 +136,6 @@ fn corrupt(index: u64) -> ApiError {
     let message = format!("record {} is corrupt or from a newer version", key(index));
     let hint = format!("rhizome admin audit --before {}", first_number(index));
     ApiError::new(Problem::DAMAGED, message).hint(hint)
-}
-
-fn contains(entry: &AuditEntry, search: &str) -> bool {
-    let texts = [&entry.actor, &entry.action].into_iter().chain(&entry.error);
-    texts.chain(entry.details.values()).any(|text| text.to_lowercase().contains(search))
 }
 
 #[cfg(test)]

@@ -16,8 +16,8 @@ use futures_util::{Stream, StreamExt, stream};
 use rhizome_api::{ApiError, DataWatch, Problem, StreamLine};
 use rhizome_node::Caller;
 use rhizome_node::Node;
+use rhizome_service::app_audit;
 use rhizome_service::apps::{Admitted, Apps, Fate};
-use rhizome_service::methods;
 use rhizome_service::reply::Reply;
 use std::sync::Arc;
 
@@ -118,7 +118,7 @@ pub async fn ask(node: &Node, app: Arc<Admitted>, name: &str, body: &Bytes) -> R
             Fate::SentAway = node.state::<Apps>().gone(&app) => {
                 return Reply::refusal(name, &not_let_in());
             }
-            reply = methods::answer(caller, name, body.clone()) => reply,
+            reply = app_audit::answer(caller, name, body.clone()) => reply,
         },
         Err(error) => return Reply::refusal(name, &error),
     };

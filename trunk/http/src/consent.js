@@ -22,8 +22,51 @@ function end(words) {
   $('#said').textContent = words;
 }
 
+/** The prefix of the user's own collections. */
+const OWN = '/org.rhizome.pod/';
+
+function checkbox(name, value, text) {
+  const label = document.createElement('label');
+  label.append(Object.assign(document.createElement('input'), { type: 'checkbox', name, value }), text);
+  return label;
+}
+
+function checkboxRow(...labels) {
+  const row = Object.assign(document.createElement('div'), { className: 'own' });
+  row.append(...labels);
+  return row;
+}
+
+/** One of the user's own collections: not selected, and read-only unless the user adds changes. */
+function ownLine(name, wantsWrite) {
+  const collection = name.slice(OWN.length);
+  const read = checkbox(name, 'read', `Read your ${collection}`);
+  if (!wantsWrite) return checkboxRow(read);
+  const write = checkbox(name, 'write', 'Also change and delete');
+  Object.assign(write.control, { disabled: true, ariaLabel: `Also change and delete your ${collection}` });
+  read.addEventListener('change', () => Object.assign(write.control, { checked: false, disabled: !read.control.checked }));
+  return checkboxRow(read, write);
+}
+
+function spaceLine(space, isUnavailable) {
+  const text = space === 'own' ? 'Create and join shared spaces, and invite people' : `The same in your shared space “${space}”`;
+  const label = checkbox(space, 'space', isUnavailable ? `${text} (not available)` : text);
+  label.control.disabled = isUnavailable;
+  return checkboxRow(label);
+}
+
+/** Shows the warning, and keeps Allow off until something is selected. */
+function offerOwnData() {
+  $('#provider').hidden = $('#own-scope').hidden = false;
+  $('#scope').hidden = true;
+  const update = () => ($('[value=allow]').disabled = !$(':checked:is([value=read], [value=write])'));
+  $('form').addEventListener('change', update);
+  update();
+}
+
 /** A line for a collection, with what may be chosen for it. */
 function line(name, choices) {
+  if (name.startsWith(OWN)) return ownLine(name, choices.includes(WRITE));
   const label = document.createElement('label');
   const select = document.createElement('select');
   for (const [value, words] of choices) select.add(new Option(words, value));
@@ -73,7 +116,13 @@ if (asked) {
     ...write.map((name) => line(name, [WRITE, READ, NOTHING])),
     ...read.map((name) => line(name, [READ, NOTHING])),
   );
+  const isPersonal = [...read, ...write].some((name) => name.startsWith(OWN));
+  if (isPersonal) offerOwnData();
   for (const space of asked.spaces ?? []) {
+    if (isPersonal) {
+      $('#wanted').append(spaceLine(space, asked.unavailable_spaces.includes(space)));
+      continue;
+    }
     const note = $('#wanted').appendChild(document.createElement('p'));
     note.textContent = space === 'own'
       ? 'It can also create and join shared spaces, and invite people to them.'
@@ -87,9 +136,9 @@ if (asked) {
 $('form').addEventListener('submit', async (event) => {
   event.preventDefault();
   const isAllowed = event.submitter?.value === 'allow';
-  const chosen = [...$('form').querySelectorAll('select')].filter(() => isAllowed);
+  const chosen = [...$('form').querySelectorAll('select, input:checked')].filter(() => isAllowed);
   const named = (value) => chosen.filter((one) => one.value === value).map((one) => one.name);
-  const allowed = { all: named('all').length > 0, read: named('read'), write: named('write') };
+  const allowed = { all: named('all').length > 0, read: named('read'), write: named('write'), spaces: named('space') };
   if (!(await ask('decided', { ...allowed, identity: asked.identity.id }))) return;
   const isIn = allowed.all || allowed.read.length + allowed.write.length > 0;
   end(isIn ? 'Access granted. You can close this page.' : 'Access denied. You can close this page.');

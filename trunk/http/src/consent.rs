@@ -21,6 +21,7 @@ use axum::http::{HeaderMap, HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get, post};
 use rhizome_api::app::{Access, Grant, GrantAnswer, GrantRequest};
+use rhizome_api::space::OWN_SPACES;
 use rhizome_api::{ApiError, AppGrant, Empty, Envelope, Method, Problem};
 use rhizome_node::Caller;
 use rhizome_node::Node;
@@ -80,18 +81,31 @@ fn to_text(envelope: &impl serde::Serialize) -> String {
     serde_json::to_string(envelope).expect("answers have a JSON form")
 }
 
-/// What an app wants, and the code that it shows. A list whose name is mistyped is refused: without
-/// it the app would ask for everything.
-fn read_question(text: &str) -> Result<(GrantRequest, String), ApiError> {
-    #[derive(Deserialize)]
-    struct Question {
-        #[serde(flatten)]
-        asked: serde_json::Map<String, serde_json::Value>,
-        #[serde(default)]
-        code: String,
-    }
-    let Question { asked, code } = read_json(text.as_bytes())?;
-    Ok((request_of::<AppGrant>(&to_text(&asked).into())?, code))
+/// The first message of an app.
+#[derive(Deserialize)]
+struct Question {
+    /// An `app.grant` request.
+    #[serde(flatten)]
+    asked: serde_json::Map<String, serde_json::Value>,
+    /// The code that the app shows.
+    #[serde(default)]
+    code: String,
+    /// The token of a grant to revoke once the user approves this one.
+    #[serde(default)]
+    replaces: Option<String>,
+}
+
+/// Of the user's own data, a program may request single collections, and a web page nothing.
+fn check_requestable(request: &GrantRequest) -> Result<(), ApiError> {
+    let is_refused = |app: &&str| {
+        let allows_entries = *app == DEFAULT_APP && request.origin.is_none();
+        request.app == *app || !allows_entries && foreign::names_app(&request.access, app)
+    };
+    [DEFAULT_APP, rhizome_files::APP].into_iter().find(is_refused).map_or(Ok(()), |app| {
+        let message = format!("apps cannot request access to {app}, the user's own documents");
+        let hint = format!("rhizome app grant {app} --help");
+        Err(ApiError::new(Problem::NOT_PERMITTED, message).hint(hint))
+    })
 }
 
 /// Hears what an app wants, and waits for what the person decides. Nothing if that does not happen.
@@ -104,20 +118,11 @@ async fn ask(
     let Ok(Some(Ok(Message::Text(text)))) = asked else {
         return Err(ApiError::new(Problem::USAGE, "the first message must be an access request"));
     };
-    let (asked, code) = read_question(&text)?;
-    let request = GrantRequest { origin, ..asked };
+    let Question { asked, code, replaces } = read_json(text.as_bytes())?;
+    // This refuses a mistyped list name. Without that list, the app would request everything.
+    let request = GrantRequest { origin, ..request_of::<AppGrant>(&to_text(&asked).into())? };
     app::check(&request)?;
-    let others = request.access.read.iter().chain(&request.access.write);
-    let named = |app: &&str| {
-        let mut apps = others.clone().filter_map(|entry| foreign::split(entry));
-        request.app == *app || apps.any(|(other, _)| other == *app)
-    };
-    if let Some(app) = [DEFAULT_APP, rhizome_files::APP].into_iter().find(named) {
-        // These hold the user's notes, imports and files: too much for a page to request by itself.
-        let message = format!("apps cannot request access to {app}, the user's own documents");
-        let hint = format!("rhizome app grant {app} --help");
-        return Err(ApiError::new(Problem::NOT_PERMITTED, message).hint(hint));
-    }
+    check_requestable(&request)?;
     Caller::owner(node).identity()?;
     // The person decides through the same door.
     let _held = node.local_port().hold_open();
@@ -131,12 +136,15 @@ async fn ask(
     };
     drop(place);
     let Some(granted) = decision else { return Ok(None) };
-    let Some(Allowed { access, identity }) = granted else {
+    let Some(Allowed { access, spaces, identity }) = granted else {
         return Err(ApiError::new(Problem::NOT_PERMITTED, "the app was denied access"));
     };
     let owner = &Caller::owner(node).bound_to(identity);
-    let answer = app::grant(owner, GrantRequest { access, ..request }).await?;
+    let answer = app::grant(owner, GrantRequest { access, spaces, ..request }).await?;
     supersede(owner, &answer)?;
+    if let Some(replaced) = replaces.and_then(|token| node.state::<Apps>().find(&token)) {
+        node.state::<Apps>().revoke(|one| *one == replaced)?;
+    }
     Ok(Some(answer))
 }
 
@@ -205,6 +213,8 @@ struct Decision {
     all: bool,
     read: Vec<String>,
     write: Vec<String>,
+    /// The selected spaces. Only a request for the user's own data offers this choice.
+    spaces: Vec<String>,
 }
 
 impl Decision {
@@ -279,14 +289,21 @@ async fn answer(
     let owner = Caller::owner(node);
     let identity = owner.identity()?;
     let id = identity.id().to_string();
+    let is_personal = foreign::names_app(&waiting.request.access, DEFAULT_APP);
+    let mut spaces = waiting.request.spaces.clone();
     if !is_decided {
         let mut told = json!(waiting.request);
+        spaces
+            .retain(|space| space != OWN_SPACES && rhizome_sharing::id_of(&owner, space).is_err());
+        told["unavailable_spaces"] = json!(spaces);
         told["identity"] = json!({ "id": id, "name": identity.home.meta()?.name });
         told["known"] = json!(Known::of(&owner.bound_to(identity), &waiting.request)?);
         return Ok(told);
     }
     let is_another = said.identity.as_ref().is_some_and(|shown| *shown != id);
-    let granted = said.within(&waiting.request.access).map(|access| Allowed { access, identity });
+    spaces.retain(|space| !is_personal || said.spaces.contains(space));
+    let granted = said.within(&waiting.request.access);
+    let granted = granted.map(|access| Allowed { access, spaces, identity });
     if is_another && granted.is_some() {
         let message = "cannot grant access: the current identity has changed";
         return Err(ApiError::new(Problem::ABORTED, message).hint("rhizome app connect"));
@@ -322,6 +339,19 @@ mod tests {
 
     fn decide(asked: &Access, said: &str) -> Option<Access> {
         serde_json::from_str::<Decision>(said).unwrap().within(asked)
+    }
+
+    #[test]
+    fn only_programs_request_own_collections_and_no_app_requests_all_of_them() {
+        let may = |app: &str, origin: Option<&str>, entry| {
+            let (app, origin) = (app.to_owned(), origin.map(str::to_owned));
+            let access = access(&[entry], &[]);
+            check_requestable(&GrantRequest { app, origin, access, ..Default::default() }).is_ok()
+        };
+        assert!(may("assistant", None, "/org.rhizome.pod/notes"));
+        assert!(!may("assistant", Some("https://a.example"), "/org.rhizome.pod/notes"));
+        assert!(!may("assistant", None, "/org.rhizome.files/folders"));
+        assert!(!may(DEFAULT_APP, None, "notes"));
     }
 
     #[test]

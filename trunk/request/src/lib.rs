@@ -39,7 +39,8 @@ pub use history::{FETCH_HISTORY, LastVersion, Past, assigned};
 pub use list::{ListEdit, list_splice, list_splice_json, read_list};
 pub use ls::ls;
 pub use name::{
-    DEFAULT_APP, KEYRING_APP, app, collection, document, field, is_internal, is_note, value,
+    DEFAULT_APP, KEYRING_APP, app, check_grantable, collection, document, field, is_internal,
+    is_note, value,
 };
 pub use outcome::{OutcomeError, check_outcome, write_conflict};
 pub use plain_batch::plain_batch;

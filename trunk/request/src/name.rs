@@ -45,6 +45,22 @@ pub fn is_internal(app: &str, first: &str) -> bool {
     app == KEYRING_APP || METADATA.contains(&first) || app == DEFAULT_APP && NOTES.contains(&first)
 }
 
+/// Checks that a grant may name this collection.
+///
+/// # Errors
+///
+/// Fails if a name is invalid, or the collection holds the pod's internal records.
+pub fn check_grantable(owner: &str, path: &str) -> Result<(), ApiError> {
+    app(Some(owner.to_owned()))?;
+    let path = collection(path)?;
+    let first = path.as_str().split('/').next().unwrap_or_default();
+    if owner == DEFAULT_APP && is_internal(owner, first) {
+        let message = format!("cannot grant access to `{path}`: it is internal to the pod");
+        return Err(ApiError::new(Problem::NOT_PERMITTED, message));
+    }
+    Ok(())
+}
+
 /// The path of a document.
 pub fn document(path: &str) -> Result<DocPath, ApiError> {
     DocPath::parse(path).map_err(|error| api_error::invalid(&error))

@@ -2,6 +2,7 @@
 //!
 //! The entry is written before the call and completed after it, so a crash cannot hide a change.
 
+use crate::app_audit::truncate;
 use crate::reply::Reply;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
@@ -16,9 +17,8 @@ use std::collections::BTreeMap;
 /// Fields whose name contains one of these are redacted.
 const SECRETS: [&str; 6] = ["code", "key", "password", "secret", "token", "words"];
 
-/// Bounds on the size of an entry.
+/// Bounds the size of an entry.
 const FIELDS_MAX: usize = 16;
-const CHARACTERS_MAX: usize = 300;
 
 tokio::task_local! {
     static ACTOR: String;
@@ -91,10 +91,6 @@ fn finish(entry: &mut AuditEntry, reply: &Value) -> bool {
         }
     }
     entry.finished
-}
-
-fn truncate(text: &str) -> String {
-    text.chars().take(CHARACTERS_MAX).collect()
 }
 
 #[cfg(test)]

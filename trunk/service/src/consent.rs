@@ -33,6 +33,8 @@ pub struct Waiting {
 pub struct Allowed {
     /// The granted access.
     pub access: Access,
+    /// The spaces in which it also applies.
+    pub spaces: Vec<String>,
     /// The identity that grants it.
     pub identity: Arc<Identity>,
 }

@@ -4,6 +4,7 @@
 //! [`methods::answer`] and encodes the [`reply::Reply`].
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns files and timers")]
 
+pub mod app_audit;
 pub mod apps;
 #[cfg(feature = "hosting")]
 pub mod audit;
@@ -23,6 +24,7 @@ use rhizome_node::{Features, IdentityHook, Node, PodOptions};
 pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_protocol(methods::netcheck::PROBE_NAME, methods::netcheck::report_address);
     features.add_state(Apps::open(&options.dir));
+    features.add_state(app_audit::AuditLog::new(&options.dir));
     features.add_state(consent::Consent::default());
     features.add_state(methods::doctor::DoctorLock::default());
     features.add_state(rhizome_lens::registry::Registry::default());

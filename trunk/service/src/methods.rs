@@ -75,6 +75,7 @@ pub(crate) fn register(features: &mut Features) {
         plain AppGrant => app::grant;
         plain AppConnect => app::connect;
         bare AppList => app::list;
+        plain AppAudit => crate::app_audit::list;
         plain AppRevoke => app::revoke;
         plain AppInstall => app::install;
         plain AppUninstall => app::uninstall;
@@ -107,6 +108,7 @@ fn register_documents(features: &mut Features) {
         plain ImportPreview => rhizome_node::documents::import::preview;
         stream ImportRun => rhizome_node::documents::import::run;
         stream FileSave => rhizome_node::documents::attachments::save;
+        plain FileRead => data::read_attachment;
         plain FileStore => rhizome_node::documents::attachments::store;
         plain FileMend => rhizome_node::documents::attachments::mend;
     }

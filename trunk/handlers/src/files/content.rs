@@ -48,19 +48,9 @@ pub(crate) async fn read(
 ) -> Result<ReadAnswer, ApiError> {
     let replica = &*context.replica()?;
     let version = open(context, replica, &request.folder, Use::Read)?.named(&request.version)?;
-    if request.offset > version.size || request.length == Some(0) {
-        let (path, size) = (&version.path, version.size);
-        return Err(invalid(format!("invalid range: `{path}` has {size} bytes")));
-    }
-    let Some(content) = version.content.filter(|_| request.offset < version.size) else {
-        return Ok(ReadAnswer::default());
-    };
-    let (number, skip) = (request.offset / CHUNK_BYTES as u64, request.offset % CHUNK_BYTES as u64);
-    let chunk = Blocks::of(context, replica)?.chunk(&content, number).await?;
-    let rest = &chunk[skip as usize..];
-    let length = request.length.unwrap_or(u64::MAX).min(rest.len() as u64);
-    let next = Some(request.offset + length).filter(|&next| next < version.size);
-    Ok(ReadAnswer { data: BASE64.encode(&rest[..length as usize]), next })
+    let range = (request.offset, request.length);
+    let content = version.content.as_ref();
+    Blocks::of(context, replica)?.range(version.path.as_str(), content, version.size, range).await
 }
 
 pub(crate) async fn upload(
@@ -85,6 +75,27 @@ pub(crate) async fn upload(
 impl<'a> Blocks<'a> {
     pub(super) fn of(context: &dyn Context, replica: &'a dyn Platform) -> Result<Self, ApiError> {
         Ok(Self { platform: context.spaces()?, replica })
+    }
+
+    /// Reads from `offset`, to the end of its chunk at most. `name` is for errors.
+    pub(super) async fn range(
+        &self,
+        name: &str,
+        content: Option<&BlobRef>,
+        size: u64,
+        (offset, length): (u64, Option<u64>),
+    ) -> Result<ReadAnswer, ApiError> {
+        if offset > size || length == Some(0) {
+            return Err(invalid(format!("invalid range: `{name}` has {size} bytes")));
+        }
+        let Some(content) = content.filter(|_| offset < size) else {
+            return Ok(ReadAnswer::default());
+        };
+        let chunk = self.chunk(content, offset / CHUNK_BYTES as u64).await?;
+        let rest = &chunk[(offset % CHUNK_BYTES as u64) as usize..];
+        let length = length.unwrap_or(u64::MAX).min(rest.len() as u64);
+        let next = Some(offset + length).filter(|&next| next < size);
+        Ok(ReadAnswer { data: BASE64.encode(&rest[..length as usize]), next })
     }
 
     /// Encrypts uploaded parts, followed by base64 `data`, as one attachment.

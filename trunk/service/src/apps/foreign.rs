@@ -12,6 +12,12 @@ pub fn split(entry: &str) -> Option<(&str, &str)> {
     entry.strip_prefix('/')?.split_once('/')
 }
 
+/// Whether any entry names a collection of `app`.
+#[must_use]
+pub fn names_app(access: &Access, app: &str) -> bool {
+    access.read.iter().chain(&access.write).filter_map(|entry| split(entry)).any(|it| it.0 == app)
+}
+
 /// Whether the grant allows reading, or writing, a collection of any app.
 #[must_use]
 pub fn allows(grant: &Grant, app: &str, collection: &CollectionPath, writing: bool) -> bool {

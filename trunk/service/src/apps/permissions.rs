@@ -6,7 +6,7 @@
 use crate::methods::unknown;
 use crate::request::request_of;
 use bytes::Bytes;
-use rhizome_api::app::Grant;
+use rhizome_api::app::{Access, Grant};
 use rhizome_api::policy::{self, Apps};
 use rhizome_api::touch::{PathsVisitor, Touch, Touches};
 use rhizome_api::{ApiError, METHOD_NAMES, Method, Problem, visit_paths_methods};
@@ -15,8 +15,9 @@ use rhizome_request::{collection, document};
 /// The request as it may be done, or why it may not.
 pub fn confine(grant: &Grant, name: &str, body: &Bytes) -> Result<Bytes, ApiError> {
     let foreign = super::foreign::grant_for(grant, body);
-    let grant = foreign.as_ref().unwrap_or(grant);
     let has_spaces = !grant.spaces.is_empty();
+    let Grant { app, access, .. } = foreign.as_ref().unwrap_or(grant);
+    let grant = &Scope { holder: &grant.app, app, access };
     match policy::of(name).apps {
         Apps::Paths => {
             let mut paths = ByPaths { grant, name, body, confined: None };
@@ -31,9 +32,16 @@ pub fn confine(grant: &Grant, name: &str, body: &Bytes) -> Result<Bytes, ApiErro
     }
 }
 
+/// The access that the app `holder` has to the collections of `app`.
+struct Scope<'a> {
+    holder: &'a str,
+    app: &'a str,
+    access: &'a Access,
+}
+
 /// Finds the request type of the method called `name`, and confines `body` as that type.
 struct ByPaths<'a> {
-    grant: &'a Grant,
+    grant: &'a Scope<'a>,
     name: &'a str,
     body: &'a Bytes,
     confined: Option<Result<Bytes, ApiError>>,
@@ -48,10 +56,13 @@ impl PathsVisitor for ByPaths<'_> {
 }
 
 /// Parses a request, checks what it touches, and sets its app.
-fn by_paths<M: Method<Request: Touches>>(grant: &Grant, body: &Bytes) -> Result<Bytes, ApiError> {
+fn by_paths<M: Method<Request: Touches>>(
+    grant: &Scope<'_>,
+    body: &Bytes,
+) -> Result<Bytes, ApiError> {
     let mut request = request_of::<M>(body)?;
     request.touches().into_iter().try_for_each(|touch| check(grant, touch))?;
-    let named = request.app_mut().replace(grant.app.clone());
+    let named = request.app_mut().replace(grant.app.to_owned());
     if named.is_some_and(|named| named != grant.app) {
         return Err(refused(grant, "access documents of other apps"));
     }
@@ -59,17 +70,17 @@ fn by_paths<M: Method<Request: Touches>>(grant: &Grant, body: &Bytes) -> Result<
 }
 
 /// Confines a request that needs access to all of the app's collections.
-fn whole_app(grant: &Grant, body: &[u8]) -> Result<Bytes, ApiError> {
+fn whole_app(grant: &Scope<'_>, body: &[u8]) -> Result<Bytes, ApiError> {
     check(grant, Touch::Everything)?;
     let mut request: serde_json::Map<_, _> = crate::request::read_json(body)?;
-    let named = request.insert("app".to_owned(), grant.app.clone().into());
+    let named = request.insert("app".to_owned(), grant.app.to_owned().into());
     if named.is_some_and(|named| !named.is_null() && named != grant.app) {
         return Err(refused(grant, "access documents of other apps"));
     }
     Ok(serde_json::Value::Object(request).to_string().into())
 }
 
-fn check(grant: &Grant, touch: Touch<'_>) -> Result<(), ApiError> {
+fn check(grant: &Scope<'_>, touch: Touch<'_>) -> Result<(), ApiError> {
     let either = |path| document(path).map(|it| it.collection()).or_else(|_| collection(path));
     // `None` stands for all collections.
     let scope = match touch {
@@ -95,15 +106,14 @@ fn check(grant: &Grant, touch: Touch<'_>) -> Result<(), ApiError> {
     }
 }
 
-fn refused(grant: &Grant, what: &str) -> ApiError {
-    let message = format!("app {} does not have permission to {what}", grant.app);
+fn refused(grant: &Scope<'_>, what: &str) -> ApiError {
+    let message = format!("app {} does not have permission to {what}", grant.holder);
     ApiError::new(Problem::NOT_PERMITTED, message).hint("rhizome app grant --help")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhizome_api::app::Access;
 
     fn grant() -> Grant {
         let access = Access { read: vec!["friends".into()], write: vec!["todos".into()] };
@@ -159,6 +169,7 @@ mod tests {
             ("conflict.list", r#"{"path":"secrets"}"#),
             ("conflict.list", r#"{"path":"secrets/1"}"#),
             ("conflict.resolve", r#"{"path":"friends/ana"}"#),
+            ("file.read", r#"{"path":"secrets/1","pointer":"/a"}"#),
             ("text.read", r#"{"path":"secrets/1","field":"a"}"#),
             ("text.edit", r#"{"path":"friends/1","field":"a","text":""}"#),
             ("list.read", r#"{"path":"secrets/1","field":"a"}"#),
@@ -177,7 +188,7 @@ mod tests {
             .filter(|name| ask(name, "{}") != Err("RZ-0102".to_owned()))
             .collect();
         let views = ["schema.add", "stream.", "cache.", "reducer."];
-        let data = ["data.", "text.", "list.", "conflict.", "presence.", "files."];
+        let data = ["data.", "text.", "list.", "conflict.", "presence.", "files.", "file.read"];
         let nouns = [&data[..], &views].concat();
         assert!(open.iter().all(|name| nouns.iter().any(|noun| name.starts_with(noun))));
         assert!(!open.contains(&"data.export") && !open.contains(&"data.hash"), "{open:?}");

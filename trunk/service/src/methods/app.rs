@@ -38,8 +38,7 @@ pub fn check(request: &GrantRequest) -> Result<(), ApiError> {
     for collection in request.access.read.iter().chain(&request.access.write) {
         let (app, collection) =
             crate::apps::foreign::split(collection).unwrap_or((&request.app, collection));
-        rhizome_request::app(Some(app.to_owned()))?;
-        rhizome_request::collection(collection)?;
+        rhizome_request::check_grantable(app, collection)?;
     }
     if let Some(origin) = request.origin.as_deref().filter(|origin| !is_origin(origin)) {
         let message = format!(

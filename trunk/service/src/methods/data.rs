@@ -61,3 +61,12 @@ pub async fn fetch_history(
     let changes = all.iter().map(|it| it.changes).sum();
     Ok(FetchHistoryAnswer { changes, complete: all.iter().all(|it| it.complete) })
 }
+
+/// Reads a range of an attachment. Only pods serve it, which keeps it out of the browser download.
+pub async fn read_attachment(
+    caller: &Caller,
+    request: rhizome_api::file::AttachmentRequest,
+) -> Result<rhizome_api::files::ReadAnswer, ApiError> {
+    let context = PodContext(caller.clone());
+    rhizome_handlers::files::read_attachment(&context, request).await
+}
