@@ -10,7 +10,7 @@ use crate::commands::{
     reducer, run, schema, serve, service, snapshot, uninstall,
 };
 use crate::commands::{folder, gateway, mirror};
-use crate::commands::{proposal, search, site, space};
+use crate::commands::{mcp, proposal, search, site, space};
 use crate::demo;
 use clap::{
     Arg, ArgAction, Args, Command as ClapCommand, CommandFactory, FromArgMatches, Parser,
@@ -191,6 +191,9 @@ pub(crate) enum Command {
     /// Mount notes and attachments, or a site, as a folder.
     #[command(before_help = mount::EXAMPLES)]
     Mount(mount::MountArgs),
+    /// Serve the data that you allow to an AI assistant, over MCP.
+    #[command(before_help = mcp::EXAMPLES)]
+    Mcp(mcp::McpArgs),
     /// Run a demo of sync, offline edits and recovery.
     Demo(demo::DemoArgs),
     /// Check the pod's health, or rebuild its index.
@@ -250,6 +253,7 @@ impl Command {
             Self::Import(command) => command.method(),
             Self::Export(_) => export::NAME,
             Self::Mount(_) => mount::NAME,
+            Self::Mcp(_) => mcp::NAME,
             Self::Dev(_) => dev::NAME,
             Self::Demo(_) => demo::NAME,
             Self::Doctor(_) => "doctor",

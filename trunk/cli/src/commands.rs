@@ -3,6 +3,7 @@
 pub(crate) mod admin;
 pub(crate) mod alarm;
 pub(crate) mod app;
+pub(crate) mod audit;
 pub(crate) mod backup;
 pub(crate) mod cluster;
 pub(crate) mod config;
@@ -18,6 +19,7 @@ pub(crate) mod identity;
 pub(crate) mod import;
 pub(crate) mod init;
 pub(crate) mod log;
+pub(crate) mod mcp;
 pub(crate) mod meta;
 pub(crate) mod mirror;
 pub(crate) mod mount;
@@ -81,6 +83,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Recovery(command) => recovery::perform(command, context).await,
         Command::Import(command) => import::perform(command, context).await,
         Command::Export(args) => export::perform(args, context).await,
+        Command::Mcp(args) => mcp::perform(args, context).await,
         Command::Mount(args) => mount::perform(args, context).await,
         Command::Dev(args) => dev::perform(args, context).await,
         Command::Demo(args) => demo::perform(args, context).await,

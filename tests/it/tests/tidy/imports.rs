@@ -163,6 +163,7 @@ pub const TABLE: &[Row] = &[
             "trunk/node",
         ],
     ),
+    io("trunk/mcp", &["root/store", "trunk/schema", "trunk/api", "trunk/request", "trunk/home"]),
     io("trunk/directory", &["trunk/files", "trunk/folder"]),
     io(
         "trunk/pinning",
@@ -391,6 +392,7 @@ pub const TABLE: &[Row] = &[
             "trunk/files",
             "trunk/fleet",
             "trunk/mount",
+            "trunk/mcp",
             "root/net",
             "trunk/schema",
             "trunk/import",

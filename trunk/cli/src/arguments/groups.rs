@@ -11,7 +11,10 @@ const GROUPS: &[(&str, &[&str])] = &[
             "mount",
         ],
     ),
-    ("Devices and sharing", &["device", "peer", "identity", "space", "proposal", "app", "site"]),
+    (
+        "Devices and sharing",
+        &["device", "peer", "identity", "space", "proposal", "app", "mcp", "site"],
+    ),
     ("Backup and recovery", &["backup", "pin", "recovery", "snapshot"]),
     ("This computer", &["run", "stop", "config", "service", "completions", "uninstall"]),
     ("Troubleshooting", &["doctor", "netcheck", "log", "quarantine", "alarm", "cluster"]),

@@ -205,6 +205,7 @@ const MAIN_HELP: Expect = expect![[r#"
       space        Share documents with other people
       proposal     Propose changes to a space, and review them
       app          Authorize, install and revoke apps
+      mcp          Serve the data that you allow to an AI assistant, over MCP
       site         Publish, roll back and clone public sites
      Backup and recovery:
       backup       Create, schedule, verify and restore encrypted backups

@@ -1,5 +1,6 @@
 //! `rhizome app`: web pages and programs that may use documents of their own.
 
+use crate::commands::audit::AuditArgs;
 use crate::context::Context;
 use crate::prompt;
 use crate::render;
@@ -8,8 +9,8 @@ use rhizome_api::app::{
     Access, ConnectRequest, GrantRequest, InstallRequest, RevokeRequest, UninstallRequest,
 };
 use rhizome_api::{
-    ApiError, AppConnect, AppGrant, AppInstall, AppList, AppRevoke, AppUninstall, Empty, Exit,
-    Method, word,
+    ApiError, AppAudit, AppConnect, AppGrant, AppInstall, AppList, AppRevoke, AppUninstall, Empty,
+    Exit, Method, word,
 };
 use std::path::{Component, Path, PathBuf};
 
@@ -34,6 +35,8 @@ pub(crate) enum AppCommand {
     Grant(GrantArgs),
     /// List authorized and installed apps.
     List,
+    /// Show what apps read and changed in your own data, newest first.
+    Audit(AuditArgs),
     /// Revoke an app's access.
     Revoke(RevokeArgs),
     /// Install a built web app and serve it from this pod.
@@ -104,6 +107,7 @@ impl AppCommand {
             Self::Connect(_) => AppConnect::NAME,
             Self::Grant(_) => AppGrant::NAME,
             Self::List => AppList::NAME,
+            Self::Audit(_) => AppAudit::NAME,
             Self::Revoke(_) => AppRevoke::NAME,
             Self::Install(_) => AppInstall::NAME,
             Self::Uninstall(_) => AppUninstall::NAME,
@@ -121,7 +125,8 @@ pub(super) async fn perform(command: AppCommand, context: &Context) -> Result<Ex
             // Whoever writes an app of their own may leave the code out.
             let code = Some(code.expose().to_owned()).filter(|code| !code.is_empty());
             let request = ConnectRequest { code };
-            context.answer::<AppConnect>(&request, render::app::asking).await?;
+            let answer = context.answer::<AppConnect>(&request, render::app::asking).await?;
+            warn_of_provider(answer.apps.iter().map(|app| &app.access), context);
         }
         AppCommand::Grant(args) => {
             let GrantArgs { name, read, write, mut spaces, origin, days } = args;
@@ -131,6 +136,7 @@ pub(super) async fn perform(command: AppCommand, context: &Context) -> Result<Ex
             let origin = origin.map(|origin| origin.trim_end_matches('/').to_owned());
             let request = GrantRequest { app: name, origin, access, spaces, days };
             let answer = context.answer::<AppGrant>(&request, render::app::granted).await?;
+            warn_of_provider([&answer.grant.access], context);
             let revoke = format!("rhizome app revoke {}", word(&answer.grant.id));
             context.say(
                 "The token is shown only once. Keep it secret: it grants this access to anyone.",
@@ -146,6 +152,7 @@ pub(super) async fn perform(command: AppCommand, context: &Context) -> Result<Ex
                 _ => context.say("No apps are authorized."),
             }
         }
+        AppCommand::Audit(args) => args.show::<AppAudit>(context).await?,
         AppCommand::Revoke(args) => {
             let request = RevokeRequest { which: args.which };
             context.answer::<AppRevoke>(&request, render::app::revoked).await?;
@@ -169,6 +176,18 @@ pub(super) async fn perform(command: AppCommand, context: &Context) -> Result<Ex
         }
     }
     Ok(Exit::Ok)
+}
+
+/// Warns if any of the access covers the user's own collections or folders.
+fn warn_of_provider<'a>(all: impl IntoIterator<Item = &'a Access>, context: &Context) {
+    let prefixes = [rhizome_pod::DEFAULT_APP, rhizome_files::APP].map(|app| format!("/{app}/"));
+    let mut entries = all.into_iter().flat_map(|access| access.read.iter().chain(&access.write));
+    if entries.any(|entry| prefixes.iter().any(|prefix| entry.starts_with(prefix))) {
+        context.must_say(
+            "This is your own data. If the app is an AI assistant, its provider receives \
+             everything that it reads.",
+        );
+    }
 }
 
 /// What browsers call an app if nobody says: its folder, as a host may be named.

@@ -13,7 +13,7 @@ const IGNORE: &str = ".gitignore";
 const TAKEN: [&str; 4] = ["apps", "current", PORT, REMOVED];
 
 /// What else it makes.
-const OWN: [&str; 14] = [
+const OWN: [&str; 16] = [
     "node-id",
     "host-storage.json*",
     "unused-tenants",
@@ -24,6 +24,8 @@ const OWN: [&str; 14] = [
     "folder-state",
     "invitations.json",
     "joining*",
+    "app-audit",
+    "mcp",
     "records",
     "run",
     HOSTING_INDEX,

@@ -1,9 +1,10 @@
 //! `rhizome admin open`, `usage`, `health` and `audit`.
 
+use crate::commands::audit::AuditArgs;
 use crate::context::Context;
 use crate::render::operations as render;
 use clap::Subcommand;
-use rhizome_api::operations::{AuditLogRequest, HealthLevel};
+use rhizome_api::operations::HealthLevel;
 use rhizome_api::{AdminAudit, AdminHealth, AdminOpen, AdminUsage, ApiError, Empty, Exit, Method};
 
 /// The verbs of `admin` that have no noun.
@@ -16,16 +17,7 @@ pub(crate) enum OperationsCommand {
     /// Check the host; exits with 1 if a check fails.
     Health,
     /// Show the log of administrative changes, newest first.
-    Audit {
-        /// Show only entries that contain this text.
-        search: Option<String>,
-        /// Maximum number of entries [default: 50].
-        #[arg(long, value_name = "COUNT")]
-        limit: Option<u32>,
-        /// Show only entries with a lower number.
-        #[arg(long, value_name = "NUMBER")]
-        before: Option<u64>,
-    },
+    Audit(AuditArgs),
 }
 
 impl OperationsCommand {
@@ -34,7 +26,7 @@ impl OperationsCommand {
             Self::Open => AdminOpen::NAME,
             Self::Usage => AdminUsage::NAME,
             Self::Health => AdminHealth::NAME,
-            Self::Audit { .. } => AdminAudit::NAME,
+            Self::Audit(_) => AdminAudit::NAME,
         }
     }
 }
@@ -59,12 +51,7 @@ pub(super) async fn perform(
                 return Ok(Exit::Error);
             }
         }
-        OperationsCommand::Audit { search, limit, before } => {
-            let request = AuditLogRequest { before, search, limit };
-            if let Some(next) = context.answer::<AdminAudit>(&request, render::audit).await?.next {
-                context.say(&format!("For older entries, add --before {next}"));
-            }
-        }
+        OperationsCommand::Audit(args) => args.show::<AdminAudit>(context).await?,
     }
     Ok(Exit::Ok)
 }

@@ -1,0 +1,205 @@
+//! The tools that read documents.
+
+use super::{Outcome, Tool, invalid, own_app};
+use crate::access::Authorizer;
+use crate::connection::Connection;
+use crate::output;
+use rhizome_api::data::{CompareOp, Document, Filter, GetRequest, OrderBy, QueryRequest};
+use rhizome_api::search::{Hit, SearchRequest};
+use rhizome_api::select::{Condition, Cursor, Selection};
+use rhizome_api::{ApiError, DataGet, DataQuery, DataSearchRanked, Problem};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use std::sync::Arc;
+
+const LIMIT_DEFAULT: u64 = 20;
+
+/// The audit log names this many documents of a response.
+const LIMIT_MAX: u64 = 100;
+
+/// The longest title or excerpt of a search result.
+const EXCERPT_BYTES_MAX: usize = 1 << 10;
+
+/// The document id, as a query field.
+const ID: &str = "__name__";
+
+/// Searches the text of the allowed collections, also in allowed spaces, best matches first. Pass a
+/// result's `path` and `space` to `get`. The contents of files are not searched.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Search {
+    /// Words that must all match. Supports `"a phrase"`, `tag:name` and `-excluded`.
+    query: String,
+    /// Search only this collection.
+    collection: Option<String>,
+    /// Search only this shared space.
+    space: Option<String>,
+    /// Results per page. Default 20, maximum 100.
+    limit: Option<u64>,
+    /// The `next_offset` of the previous page.
+    #[serde(default)]
+    offset: u64,
+}
+
+/// Reads a document. A single field, or the JSON of a long document, comes as pages of `text`. A
+/// `$file` value is an attachment for `read_file`.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Get {
+    /// The document, as COLLECTION/ID.
+    path: String,
+    /// Read only this field, such as `body`.
+    field: Option<String>,
+    /// A shared space. Omit it for the user's own data.
+    space: Option<String>,
+    /// The `next_offset` of the previous page.
+    #[serde(default)]
+    offset: usize,
+}
+
+/// Lists, filters and sorts the documents of a collection. Use `get` for a `$truncated` value, and
+/// for the current version of a note that was shared by itself. Recurring events are not expanded.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Query {
+    /// The collection, such as `contacts`.
+    collection: String,
+    /// Conditions that must all match. A timestamp is `{"$timestamp": "2026-03-01T00:00:00Z"}`.
+    #[serde(default, rename = "where")]
+    filters: Vec<Filter>,
+    /// Sort keys. Documents without such a field are left out.
+    #[serde(default)]
+    order: Vec<OrderBy>,
+    /// A shared space. Omit it for the user's own data.
+    space: Option<String>,
+    /// Documents per page. Default 20, maximum 100.
+    limit: Option<u64>,
+    /// The `next_after` of the previous page.
+    after: Option<String>,
+}
+
+impl Tool for Search {
+    async fn run(self, authorizer: Arc<Authorizer>) -> Outcome {
+        let request = SearchRequest {
+            app: own_app(),
+            collection: None,
+            collections: self.collection.into_iter().collect(),
+            words: self.query,
+            limit: Some(page_size(self.limit)?),
+            offset: Some(self.offset),
+            ranked: true,
+        };
+        let mut pod = authorizer.connect(self.space).await?;
+        let answer = pod.call::<DataSearchRanked>(request).await?;
+        let show = |hit: &Hit| {
+            // A bound document of another space is reached by its path alone.
+            let space = hit.space.as_ref().filter(|space| pod.grant().spaces.contains(space));
+            let title = hit.title.as_ref().map(|title| output::prefix(title, EXCERPT_BYTES_MAX));
+            let excerpt = output::prefix(&hit.excerpt, EXCERPT_BYTES_MAX);
+            json!({ "path": hit.path, "space": space, "title": title, "excerpt": excerpt })
+        };
+        let results = output::fitting(answer.documents.iter().map(show));
+        let end = self.offset.saturating_add(results.len() as u64);
+        Ok(json!({
+            "results": results,
+            "total": answer.found,
+            "approximate": answer.approximate,
+            "unavailable_spaces": answer.unavailable,
+            "next_offset": (!results.is_empty() && end < answer.found).then_some(end),
+        }))
+    }
+}
+
+impl Tool for Get {
+    async fn run(self, authorizer: Arc<Authorizer>) -> Outcome {
+        let mut pod = authorizer.connect(self.space).await?;
+        let document = output::document(get(&mut pod, &self.path).await?);
+        let value = match &self.field {
+            Some(name) => field(&document["fields"], name)?,
+            None if self.offset == 0 && document.to_string().len() <= output::PAYLOAD_BYTES => {
+                return Ok(document);
+            }
+            None => &document["fields"],
+        };
+        let mut page = output::text_page(value, self.offset)?;
+        page["updated_ms"] = document["updated_ms"].clone();
+        Ok(page)
+    }
+}
+
+impl Tool for Query {
+    async fn run(self, authorizer: Arc<Authorizer>) -> Outcome {
+        let Self { collection, filters, mut order, space, limit, after } = self;
+        let limit = page_size(limit)?;
+        let mut pod = authorizer.connect(space).await?;
+        if order.iter().all(|key| key.field != ID) {
+            let dir = order.last().map(|key| key.dir).unwrap_or_default();
+            order.push(OrderBy { field: ID.to_owned(), dir });
+        }
+        let start = match after {
+            Some(path) => Some(cursor_after(&mut pod, &collection, &order, &path).await?),
+            None => None,
+        };
+        let conditions = filters.into_iter().map(Condition::Is).collect();
+        let selection =
+            Selection { conditions, order, start, limit: Some(limit), ..Selection::default() };
+        let found = query(&mut pod, &collection, selection).await?;
+        let count = found.len();
+        let documents = output::fitting(found.into_iter().map(output::listed_document));
+        let may_continue = documents.len() < count || count as u64 == limit;
+        let next = documents.last().filter(|_| may_continue).map(|last| &last["path"]);
+        Ok(json!({ "documents": documents, "next_after": next }))
+    }
+}
+
+pub(super) async fn get(pod: &mut Connection, path: &str) -> Result<Document, ApiError> {
+    let request = GetRequest { app: own_app(), path: path.to_owned(), ..GetRequest::default() };
+    Ok(pod.call::<DataGet>(request).await?.document)
+}
+
+async fn query(
+    pod: &mut Connection,
+    collection: &str,
+    selection: Selection,
+) -> Result<Vec<Document>, ApiError> {
+    let collection = collection.to_owned();
+    let request = QueryRequest { app: own_app(), collection, selection, explain: false };
+    Ok(pod.call::<DataQuery>(request).await?.documents)
+}
+
+/// The position after a document. Sort values can be long, so the model only passes its path.
+async fn cursor_after(
+    pod: &mut Connection,
+    collection: &str,
+    order: &[OrderBy],
+    path: &str,
+) -> Result<Cursor, ApiError> {
+    let mut fields = Value::Null;
+    if order.len() > 1 {
+        // `data.get` would follow a binding, and could return other sort values.
+        let filter = Filter { field: ID.to_owned(), op: CompareOp::Equal, value: path.into() };
+        let selection = Selection { conditions: vec![Condition::Is(filter)], ..Default::default() };
+        let gone = || invalid("the document in `after` no longer exists; start the query again");
+        fields = query(pod, collection, selection).await?.pop().ok_or_else(gone)?.fields;
+    }
+    let value = |key: &OrderBy| match key.field.as_str() {
+        ID => Ok(Value::from(path)),
+        name => field(&fields, name).cloned(),
+    };
+    Ok(Cursor { values: order.iter().map(value).collect::<Result<_, _>>()?, inclusive: false })
+}
+
+fn field<'a>(fields: &'a Value, path: &str) -> Result<&'a Value, ApiError> {
+    let parsed = rhizome_request::field(path)?;
+    parsed.names().iter().try_fold(fields, |value, name| value.get(name)).ok_or_else(|| {
+        ApiError::new(Problem::NOT_FOUND, format!("the document has no field `{path}`"))
+    })
+}
+
+fn page_size(limit: Option<u64>) -> Result<u64, ApiError> {
+    match limit.unwrap_or(LIMIT_DEFAULT) {
+        0 => Err(invalid("`limit` must be at least 1")),
+        limit => Ok(limit.min(LIMIT_MAX)),
+    }
+}
