@@ -160,7 +160,15 @@ pub(crate) async fn wait(
         return Err(ApiError::new(Problem::INVALID, "the receipt is not for a write by this app"));
     }
     replica.replicated(write, Wait::of(Some(request.level), request.timeout_ms)).await?;
-    write::took_effect(&*replica, &app, write, Problem::PRECONDITION)?;
+    let outcome = write::took_effect(&*replica, &app, write, Problem::PRECONDITION);
+    // The user's own writes share this log, and a reason can name a document outside the grant.
+    if app == rhizome_request::DEFAULT_APP
+        && context.grant().is_some_and(|grant| grant.app != app)
+        && outcome.as_ref().is_err_and(|error| error.id == Problem::PRECONDITION.id)
+    {
+        return Err(rhizome_request::write_conflict(Problem::PRECONDITION, "it was rejected"));
+    }
+    outcome?;
     if receipt::is_of_transaction(&request.receipt) {
         rhizome_request::check_verdict_known(replica.index(), &log, seq)?;
     }
