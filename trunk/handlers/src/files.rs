@@ -15,6 +15,9 @@ mod versions;
 mod writer;
 
 pub use attachment::read_attachment;
+pub use browse::{list, stat};
+pub use content::{Chunks, read_bytes};
+pub use edit::{check_movable, copy, delete, put_chunks, rename};
 pub use expire::{Expired, Expiry};
 pub use folders::{find_folder, folder_info, folder_name, folders, save_folder};
 pub(crate) use notes::check_bindable;

@@ -2,7 +2,7 @@
 //!
 //! A request names no content id, so access to the document decides access to the contents.
 
-use super::content::Blocks;
+use super::content::{Blocks, encode};
 use super::{APP, folders};
 use crate::Context;
 use rhizome_api::file::AttachmentRequest;
@@ -35,7 +35,7 @@ pub async fn read_attachment(
         ApiError::new(Problem::FILE_NOT_FOUND, format!("`{path}` has no attachment at `{pointer}`"))
     })?;
     let blocks = Blocks::of(context, replica)?;
-    blocks.range(&pointer, Some(&content), content.bytes, (offset, length)).await
+    blocks.range(&pointer, Some(&content), content.bytes, (offset, length)).await.map(encode)
 }
 
 /// A link in a note turns any file of a vault into an attachment. An app that can write notes could

@@ -14,7 +14,12 @@ const LIMIT_DEFAULT: u64 = 1_000;
 /// A page of this many entries has about 4 MB.
 const LIMIT_MAX: u64 = 10_000;
 
-pub(crate) async fn list(context: &dyn Context, request: ListRequest) -> Result<Page, ApiError> {
+/// Serves `files.list`.
+///
+/// # Errors
+///
+/// Fails outside the grant, or if the path is not a directory.
+pub async fn list(context: &dyn Context, request: ListRequest) -> Result<Page, ApiError> {
     let replica = context.replica()?;
     let versions = open(context, &*replica, &request.folder, Use::Read)?;
     let (directory, limit) = (parse_scope(&request.path)?, limit(request.limit)?);
@@ -56,7 +61,12 @@ pub(crate) async fn list(context: &dyn Context, request: ListRequest) -> Result<
     Ok(page)
 }
 
-pub(crate) async fn stat(context: &dyn Context, request: StatRequest) -> Result<Entry, ApiError> {
+/// Serves `files.stat`.
+///
+/// # Errors
+///
+/// Fails outside the grant, or with `FILE_NOT_FOUND`.
+pub async fn stat(context: &dyn Context, request: StatRequest) -> Result<Entry, ApiError> {
     let replica = context.replica()?;
     let versions = open(context, &*replica, &request.folder, Use::Read)?;
     match (parse_scope(&request.path)?, &request.version) {

@@ -29,6 +29,9 @@ const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
 /// The same while no device is connected. One may be about to connect.
 const OFFLINE_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// Returns the next bytes of a file, and an empty vector at its end. It may block.
+pub type Chunks = Box<dyn FnMut() -> Result<Vec<u8>, ApiError> + Send>;
+
 /// The blocks of one replica.
 pub(super) struct Blocks<'a> {
     platform: Arc<dyn SpacePlatform>,
@@ -46,6 +49,22 @@ pub(crate) async fn read(
     context: &dyn Context,
     request: ReadRequest,
 ) -> Result<ReadAnswer, ApiError> {
+    read_bytes(context, request).await.map(encode)
+}
+
+pub(super) fn encode((bytes, next): (Vec<u8>, Option<u64>)) -> ReadAnswer {
+    ReadAnswer { data: BASE64.encode(&bytes), next }
+}
+
+/// Like `files.read`, without base64. Returns the bytes and the next offset.
+///
+/// # Errors
+///
+/// Fails outside the grant, or if the contents are unavailable.
+pub async fn read_bytes(
+    context: &dyn Context,
+    request: ReadRequest,
+) -> Result<(Vec<u8>, Option<u64>), ApiError> {
     let replica = &*context.replica()?;
     let version = open(context, replica, &request.folder, Use::Read)?.named(&request.version)?;
     let range = (request.offset, request.length);
@@ -84,24 +103,29 @@ impl<'a> Blocks<'a> {
         content: Option<&BlobRef>,
         size: u64,
         (offset, length): (u64, Option<u64>),
-    ) -> Result<ReadAnswer, ApiError> {
+    ) -> Result<(Vec<u8>, Option<u64>), ApiError> {
         if offset > size || length == Some(0) {
             return Err(invalid(format!("invalid range: `{name}` has {size} bytes")));
         }
         let Some(content) = content.filter(|_| offset < size) else {
-            return Ok(ReadAnswer::default());
+            return Ok((Vec::new(), None));
         };
         let chunk = self.chunk(content, offset / CHUNK_BYTES as u64).await?;
         let rest = &chunk[(offset % CHUNK_BYTES as u64) as usize..];
         let length = length.unwrap_or(u64::MAX).min(rest.len() as u64);
         let next = Some(offset + length).filter(|&next| next < size);
-        Ok(ReadAnswer { data: BASE64.encode(&rest[..length as usize]), next })
+        Ok((rest[..length as usize].to_vec(), next))
     }
 
-    /// Encrypts uploaded parts, followed by base64 `data`, as one attachment.
+    /// Encrypts uploaded parts, followed by `chunks` and base64 `data`, as one attachment.
     ///
     /// Encryption is deterministic, so a part is stored again only if the keys changed meanwhile.
-    pub(super) async fn seal(&self, parts: &[String], data: &str) -> Result<Sealed, ApiError> {
+    pub(super) async fn seal(
+        &self,
+        parts: &[String],
+        mut chunks: Option<Chunks>,
+        data: &str,
+    ) -> Result<Sealed, ApiError> {
         let (tail, secret) = (decode(data)?, self.secret().await?);
         let (mut builder, mut hash) = (Builder::default(), Sha256::new());
         let (mut cids, mut blocks) = (BTreeSet::new(), Vec::new());
@@ -123,6 +147,19 @@ impl<'a> Blocks<'a> {
             if !blocks.is_empty() {
                 self.platform.keep(self.replica, std::mem::take(&mut blocks)).await?;
             }
+        }
+        while let Some(next) = &mut chunks {
+            let chunk = self.replica.blocking(next)?;
+            if chunk.is_empty() {
+                break;
+            }
+            if !blocks.is_empty() {
+                self.platform.keep(self.replica, std::mem::take(&mut blocks)).await?;
+            }
+            self.replica.blocking(|| {
+                hash.update(&chunk);
+                builder.push(&chunk, &mut |plain| seal(plain, &mut blocks));
+            });
         }
         hash.update(&tail);
         builder.push(&tail, &mut |plain| seal(plain, &mut blocks));

@@ -1,7 +1,7 @@
 //! Writing, moving and deleting files. None of these ends a version that its caller cannot have
 //! seen without keeping that version's contents, in the new version or in the trash.
 
-use super::content::{Blocks, Sealed};
+use super::content::{Blocks, Chunks, Sealed};
 use super::folders::{Use, check_changeable, open};
 use super::{Writer, device_name, entry, invalid, no_such_path, note_change, parse_path};
 use crate::write::Wait;
@@ -51,12 +51,25 @@ impl<'a> Author<'a> {
 }
 
 pub(crate) async fn put(context: &dyn Context, request: PutRequest) -> Result<Entry, ApiError> {
+    put_chunks(context, request, None).await
+}
+
+/// Like `files.put`, with contents that the platform streams.
+///
+/// # Errors
+///
+/// Fails outside the grant, if the path is taken, or if `chunks` fails.
+pub async fn put_chunks(
+    context: &dyn Context,
+    request: PutRequest,
+    chunks: Option<Chunks>,
+) -> Result<Entry, ApiError> {
     let replica = &*context.replica()?;
     let versions = open(context, replica, &request.folder, Use::Write)?;
     let path = parse_path(&request.path)?;
     check_changeable(context, &path)?;
     let base = request.base.as_deref().map(|id| versions.named(id)).transpose()?;
-    let has_contents = !request.parts.is_empty() || !request.data.is_empty();
+    let has_contents = !request.parts.is_empty() || !request.data.is_empty() || chunks.is_some();
     if request.directory && (has_contents || base.is_some()) {
         return Err(invalid("a directory has neither contents nor a base"));
     }
@@ -66,7 +79,7 @@ pub(crate) async fn put(context: &dyn Context, request: PutRequest) -> Result<En
     let blocks = Blocks::of(context, replica)?;
     let mut sealed = None;
     if has_contents {
-        sealed = Some(blocks.seal(&request.parts, &request.data).await?);
+        sealed = Some(blocks.seal(&request.parts, chunks, &request.data).await?);
     }
 
     let author = Author::of(replica).await?;
@@ -102,10 +115,51 @@ pub(crate) async fn put(context: &dyn Context, request: PutRequest) -> Result<En
     writer.finish(wait).await.map(|()| entry(&version))
 }
 
-pub(crate) async fn rename(
+/// Copies a version to a free path of its folder. The copy shares the stored contents.
+///
+/// # Errors
+///
+/// Fails outside the grant, or if the path is taken.
+pub async fn copy(
     context: &dyn Context,
-    request: MoveRequest,
-) -> Result<Changed, ApiError> {
+    folder: &str,
+    version: &str,
+    to: &str,
+) -> Result<Entry, ApiError> {
+    let replica = &*context.replica()?;
+    let versions = open(context, replica, folder, Use::Write)?;
+    let (source, to) = (versions.named(version)?, parse_path(to)?);
+    check_changeable(context, &to)?;
+    versions.check_ancestors(&to)?;
+    if !versions.current_within(&to)?.is_empty() {
+        return Err(taken(&to));
+    }
+    let author = Author::of(replica).await?;
+    let Version { kind, content, size, sha256, mtime_ms, .. } = source;
+    let copy = Version { kind, content, size, sha256, mtime_ms, ..author.create(to) };
+    let mut writer = Writer::new(versions, author.now_ms);
+    writer.push(std::slice::from_ref(&copy), &[]).await?;
+    writer.finish(Wait::of(None, None)).await.map(|()| entry(&copy))
+}
+
+/// Checks that the caller may change a path and everything below it.
+///
+/// # Errors
+///
+/// Fails outside the grant, or if one of the paths is hidden.
+pub fn check_movable(context: &dyn Context, folder: &str, path: &str) -> Result<(), ApiError> {
+    let (replica, path) = (&*context.replica()?, parse_path(path)?);
+    let within = open(context, replica, folder, Use::Write)?.current_within(&path)?;
+    check_changeable(context, &path)?;
+    within.iter().try_for_each(|version| check_changeable(context, &version.path))
+}
+
+/// Serves `files.move`.
+///
+/// # Errors
+///
+/// Fails outside the grant, or if the source is missing or the target is taken.
+pub async fn rename(context: &dyn Context, request: MoveRequest) -> Result<Changed, ApiError> {
     let replica = &*context.replica()?;
     let versions = open(context, replica, &request.folder, Use::Write)?;
     let (from, to) = (parse_path(&request.path)?, parse_path(&request.to)?);
@@ -138,10 +192,12 @@ pub(crate) async fn rename(
     writer.finish(Wait::of(None, None)).await.map(|()| changed)
 }
 
-pub(crate) async fn delete(
-    context: &dyn Context,
-    request: DeleteRequest,
-) -> Result<Changed, ApiError> {
+/// Serves `files.delete`.
+///
+/// # Errors
+///
+/// Fails outside the grant, or if the path is missing or has changed.
+pub async fn delete(context: &dyn Context, request: DeleteRequest) -> Result<Changed, ApiError> {
     let replica = &*context.replica()?;
     let versions = open(context, replica, &request.folder, Use::Write)?;
     let path = parse_path(&request.path)?;
