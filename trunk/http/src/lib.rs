@@ -15,6 +15,7 @@
 mod app_api;
 mod consent;
 mod device;
+mod extension;
 #[cfg(feature = "hosting")]
 mod health;
 pub mod owner;
@@ -29,14 +30,15 @@ mod socket;
 pub mod wire;
 
 pub use device::forwarded::serve_forwarded_browser;
+pub use extension::Extension;
 
 use rhizome_node::Node;
 #[cfg(feature = "hosting")]
 use rhizome_node::PodError;
 
-/// Starts the task that opens the loopback port on demand.
-pub fn start(node: &Node) {
-    node.tasks().spawn_graceful(ports::keep(node.clone()));
+/// Starts the extension, and the task that opens the loopback port on demand.
+pub fn start(node: &Node, extension: Extension) {
+    node.tasks().spawn_graceful(ports::keep(node.clone(), (extension.start)(node)));
 }
 
 /// Starts the configured listeners for metrics, browsers and ACME.

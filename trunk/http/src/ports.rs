@@ -54,7 +54,7 @@ struct Desk {
 
 /// Listens while an app is let in, may ask for it or is installed, or a browser may be a device,
 /// until the pod ends.
-pub async fn keep(node: Node) {
+pub async fn keep(node: Node, routes: Router<Node>) {
     if let Err(error) = installed::put_back(node.home().dir()) {
         tracing::error!(%error, "cannot restore the files of installed apps");
     }
@@ -67,7 +67,7 @@ pub async fn keep(node: Node) {
             () = node.local_port().until_wanted(true) => {}
             () = node.asked_to_stop() => return,
         }
-        if let Err(error) = serve(&node).await {
+        if let Err(error) = serve(&node, routes.clone()).await {
             tracing::error!(%error, "cannot listen for apps");
             return;
         }
@@ -83,7 +83,7 @@ async fn unwanted(node: Node) {
     node.local_port().set_address(None);
 }
 
-async fn serve(node: &Node) -> io::Result<()> {
+async fn serve(node: &Node, routes: Router<Node>) -> io::Result<()> {
     let known = node.state::<Apps>().kept().port;
     let listener = match TcpListener::bind((Ipv4Addr::LOCALHOST, known.unwrap_or(PORT))).await {
         Err(error) if error.kind() == ErrorKind::AddrInUse => {
@@ -105,7 +105,7 @@ async fn serve(node: &Node) -> io::Result<()> {
         }
     }
     node.local_port().set_address(Some(address));
-    let app = router(node, address.port());
+    let app = router(node, address.port(), routes);
     tokio::select! {
         () = server::serve(listener, Callers::Local, app, unwanted(node.clone())) => {}
         // Whoever does not read on keeps nobody else from coming in again.
@@ -118,9 +118,9 @@ async fn serve(node: &Node) -> io::Result<()> {
 }
 
 /// The routes of the local port.
-fn router(node: &Node, port: u16) -> Router {
+fn router(node: &Node, port: u16, routes: Router<Node>) -> Router {
     let api = app_api::router(node);
-    Router::new()
+    routes
         .route(DEVICE_PATH, get(answer_local_device).fallback_service(api.clone()))
         .route(CONSENT_PATH, get(consent::open).fallback_service(api.clone()))
         .route(SOCKET_PATH, get(socket::open).fallback_service(api.clone()))

@@ -12,6 +12,7 @@ mod phone_app;
 mod tick;
 mod tunnel;
 
+pub use certificate_files::CertificateFiles;
 pub use hosts::host_name;
 
 use crate::ports::DEVICE_PATH;
@@ -22,7 +23,6 @@ use axum::http::request::Parts;
 use axum::middleware::map_request_with_state;
 use axum::response::Response;
 use axum::routing::get;
-use certificate_files::CertificateFiles;
 use forwarded::TrustedProxies;
 use rhizome_identity::link::is_app_url;
 use rhizome_node::peers::handshakes::Handshakes;
@@ -113,7 +113,8 @@ impl PublicSite {
     }
 }
 
-fn acceptor(certificates: Arc<dyn ResolvesServerCert>) -> TlsAcceptor {
+/// Accepts HTTP/1.1 over TLS with these certificates.
+pub fn acceptor(certificates: Arc<dyn ResolvesServerCert>) -> TlsAcceptor {
     let mut config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
         .with_safe_default_protocol_versions()
         .expect("ring supports the default TLS versions")

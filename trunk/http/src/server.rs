@@ -48,7 +48,7 @@ pub async fn serve(
 }
 
 /// Like [`serve`], optionally over TLS. The TLS handshake counts against the connection limit.
-pub(crate) async fn serve_with_tls(
+pub async fn serve_with_tls(
     mut listener: TcpListener,
     tls: Option<TlsAcceptor>,
     callers: Callers,

@@ -4,6 +4,7 @@ use crate::pod::register;
 use crate::{Pod, PodError, PodOptions, PodSettings};
 use rhizome_api::ApiError;
 use rhizome_fleet::Fleet;
+use rhizome_http::Extension;
 use rhizome_node::{Features, Node};
 
 impl Pod {
@@ -24,7 +25,11 @@ impl Pod {
     }
 
     /// Starts the node, the public listeners and a host's background loops.
-    pub(crate) async fn open(options: PodOptions, settings: PodSettings) -> Result<Self, PodError> {
+    pub(crate) async fn open(
+        options: PodOptions,
+        settings: PodSettings,
+        extension: Extension,
+    ) -> Result<Self, PodError> {
         let mut site = rhizome_http::public::PublicSite::new(&options, &settings)?;
         #[cfg(feature = "admin")]
         rhizome_admin::mount(&mut site, &options, &settings)?;
@@ -36,6 +41,7 @@ impl Pod {
                 fleet.register(features);
             }
             register(features, options);
+            (extension.register)(features, options);
         };
         let node = Node::start(options, configure).await?;
         site.routes = site.routes.merge(rhizome_gateway::start(&node));

@@ -22,4 +22,4 @@ pub use rhizome_node::{
     ResultSet, Subscription, WriteDone,
 };
 pub use rhizome_request::DEFAULT_APP;
-pub use server::{PodServer, run, run_with};
+pub use server::{PodServer, run, run_extended, run_with};

@@ -1,5 +1,6 @@
 //! A node with all features registered and started.
 
+use rhizome_http::Extension;
 use rhizome_identity::DeviceKind;
 use rhizome_node::{Caller, Features, Handle, Identity, Node, PodError, PodOptions, PodSettings};
 use std::net::SocketAddr;
@@ -55,13 +56,17 @@ impl Pod {
     ///
     /// Also fails if a setting is invalid.
     pub async fn start_with(options: PodOptions, settings: PodSettings) -> Result<Self, PodError> {
-        Self::start_boxed(options, settings).await
+        Self::start_boxed(options, settings, Extension::default()).await
     }
 
-    fn start_boxed(options: PodOptions, settings: PodSettings) -> Boxed<Self> {
-        Box::pin(async {
-            let pod = Self::open(options, settings).await?;
-            rhizome_http::start(&pod.node);
+    pub(crate) fn start_boxed(
+        options: PodOptions,
+        settings: PodSettings,
+        extension: Extension,
+    ) -> Boxed<Self> {
+        Box::pin(async move {
+            let pod = Self::open(options, settings, extension).await?;
+            rhizome_http::start(&pod.node, extension);
             #[cfg(feature = "console")]
             rhizome_console::start(&pod.node);
             rhizome_enroll::linking::resume(&pod.node);
@@ -73,7 +78,11 @@ impl Pod {
     }
 
     #[cfg(not(feature = "hosting"))]
-    async fn open(options: PodOptions, settings: PodSettings) -> Result<Self, PodError> {
+    async fn open(
+        options: PodOptions,
+        settings: PodSettings,
+        extension: Extension,
+    ) -> Result<Self, PodError> {
         if options.host || options.browsers.is_some() || options.metrics.is_some() {
             let reason = "`host`, `browsers` and `metrics` need the `hosting` feature".to_owned();
             return Err(PodError::Setting { name: "host", reason });
@@ -81,6 +90,7 @@ impl Pod {
         let configure = |features: &mut Features, options: &PodOptions| {
             features.settings = settings;
             register(features, options);
+            (extension.register)(features, options);
         };
         Ok(Self { node: Node::start(options, configure).await? })
     }

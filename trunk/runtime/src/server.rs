@@ -4,6 +4,7 @@ use crate::pod::Boxed;
 use crate::{Pod, PodError, PodOptions, PodSettings};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::platform::{self, Claim};
+use rhizome_http::Extension;
 
 /// Starts a pod, shows it to `started`, serves its local API, and returns when it is asked to end.
 /// It is for a process that ends then, and keeps its claim to the folder until it does: its ports
@@ -22,11 +23,23 @@ pub async fn run_with(
     settings: PodSettings,
     started: impl FnOnce(&Pod),
 ) -> Result<Claim, ApiError> {
+    run_extended(options, settings, Extension::default(), started).await
+}
+
+/// Like [`run_with`], with a feature of the program. Not part of the stable interface.
+#[doc(hidden)]
+pub async fn run_extended(
+    options: PodOptions,
+    settings: PodSettings,
+    extension: Extension,
+    started: impl FnOnce(&Pod),
+) -> Result<Claim, ApiError> {
     if rhizome_seal::UNSEALED {
         let message = "this is a test build without encryption; it must not store real data";
         return Err(ApiError::new(Problem::INTERNAL, message));
     }
-    let server = PodServer::start_with(options, settings).await.map_err(|error| error.told())?;
+    let server =
+        PodServer::start_with(options, settings, extension).await.map_err(|error| error.told())?;
     started(server.pod());
     let served = server.answer().await;
     // What is written at the end would go into the folder that has its name now. The process ends
@@ -47,13 +60,17 @@ impl PodServer {
     /// Starts the pod. [`PodError::Claim`] of the kind [`std::io::ErrorKind::AddrInUse`] says that
     /// another process serves the folder: a [`crate::Client`] asks that one.
     pub async fn start(options: PodOptions) -> Result<Self, PodError> {
-        Self::start_with(options, PodSettings::default()).await
+        Self::start_with(options, PodSettings::default(), Extension::default()).await
     }
 
-    async fn start_with(options: PodOptions, settings: PodSettings) -> Result<Self, PodError> {
+    async fn start_with(
+        options: PodOptions,
+        settings: PodSettings,
+        extension: Extension,
+    ) -> Result<Self, PodError> {
         crate::check_folder(&options.dir)?;
         let claim = platform::claim(&options.dir).await.map_err(PodError::Claim)?;
-        Ok(Self { pod: Pod::start_with(options, settings).await?, claim })
+        Ok(Self { pod: Pod::start_boxed(options, settings, extension).await?, claim })
     }
 
     /// The pod.

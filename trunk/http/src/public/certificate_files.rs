@@ -15,17 +15,36 @@ use tokio_rustls::rustls::sign::CertifiedKey;
 /// The modification time and length of the chain and of the key.
 type Stamps = [Option<(SystemTime, u64)>; 2];
 
+/// A certificate chain and its key.
 #[derive(Debug)]
-pub(super) struct CertificateFiles {
+pub struct CertificateFiles {
     chain: PathBuf,
     key: PathBuf,
     loaded: Mutex<(Stamps, Arc<CertifiedKey>)>,
 }
 
 impl CertificateFiles {
-    pub(super) fn open(chain: &Path, key: &Path) -> Result<Self, PodError> {
+    /// Reads both files, which may be the same one.
+    ///
+    /// # Errors
+    ///
+    /// Fails if one is unreadable, or the key does not match.
+    pub fn open(chain: &Path, key: &Path) -> Result<Self, PodError> {
         let loaded = Mutex::new((stamps(chain, key), load(chain, key)?));
         Ok(Self { chain: chain.to_owned(), key: key.to_owned(), loaded })
+    }
+
+    /// The server's own certificate, in DER.
+    pub fn leaf(&self) -> Vec<u8> {
+        self.current().cert[0].to_vec()
+    }
+
+    /// Whether the certificate is valid for a host name.
+    pub fn covers(&self, name: &str) -> bool {
+        let current = self.current();
+        let leaf = ParsedCertificate::try_from(&current.cert[0]).ok();
+        let both = leaf.zip(ServerName::try_from(name).ok());
+        both.is_some_and(|(leaf, name)| verify_server_name(&leaf, &name).is_ok())
     }
 
     fn current(&self) -> Arc<CertifiedKey> {
@@ -45,12 +64,7 @@ impl CertificateFiles {
 impl ResolvesServerCert for CertificateFiles {
     /// Refuses names that the certificate does not cover. Clients send none for an IP address.
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        let current = self.current();
-        if let Some(name) = hello.server_name() {
-            let leaf = ParsedCertificate::try_from(current.cert.first()?).ok()?;
-            verify_server_name(&leaf, &ServerName::try_from(name).ok()?).ok()?;
-        }
-        Some(current)
+        hello.server_name().is_none_or(|name| self.covers(name)).then(|| self.current())
     }
 }
 
