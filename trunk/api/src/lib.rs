@@ -18,6 +18,7 @@ pub mod conflict;
 pub mod console;
 pub mod contact;
 pub mod data;
+pub mod dav;
 pub mod device;
 pub mod domain;
 pub mod draft;

@@ -2,6 +2,7 @@
 
 use crate::cache::{CacheContents, CacheReadRequest, CacheWriteRequest, CacheWritten};
 use crate::changes;
+use crate::dav::{DavAccount, DavAddRequest, DavEnableRequest, DavListenRequest, DavListener};
 use crate::domain::{AddDomainRequest, Domain, DomainsAnswer, RemoveDomainRequest};
 use crate::draft::{DraftAnswer, DraftRequest};
 use crate::events::{EmitRequest, StreamPage, StreamReadRequest};
@@ -406,6 +407,19 @@ methods! {
         { apps: No, space: No, lens: No, console: No, audit: No };
     /// Uninstalls a web app. Its documents are kept.
     AppUninstall = "app.uninstall": app::UninstallRequest => app::Installed
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
+
+    /// Creates a CardDAV, CalDAV or WebDAV account and returns its password.
+    DavAdd = "dav.add": DavAddRequest => DavAccount
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Serves DAV over HTTPS at an address, also after a restart.
+    DavListen = "dav.listen": DavListenRequest => DavListener
+        { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Turns the HTTPS listener for DAV on or off.
+    DavEnable = "dav.enable": DavEnableRequest => DavListener
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Returns the state of the HTTPS listener for DAV.
+    DavStatus = "dav.status": Empty => DavListener
         { apps: No, space: No, lens: No, console: Yes, audit: No };
 
     /// Publishes a folder as a public site on a cloud peer, uploading only new blocks.

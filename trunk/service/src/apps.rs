@@ -9,7 +9,7 @@ mod permissions;
 
 pub use permissions::confine;
 
-use data_encoding::HEXLOWER;
+use data_encoding::{BASE32_NOPAD, HEXLOWER};
 use rhizome_api::app::{Grant, GrantRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
@@ -74,7 +74,7 @@ pub struct Admitted {
     /// Whose it used before those went over to `identity`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     earlier: Option<String>,
-    /// BLAKE3 of its token, in hexadecimal.
+    /// BLAKE3 of its token, in hexadecimal, or [`dav_hash_of`] its password.
     token: String,
 }
 
@@ -117,13 +117,37 @@ impl Apps {
         request: GrantRequest,
         identity: &IdentityId,
     ) -> Result<(Grant, String), ApiError> {
+        let token = format!("{TOKEN_PREFIX}{}", HEXLOWER.encode(&clock::random::<32>()));
+        Ok((self.insert(request, identity, hash_of(&token))?, token))
+    }
+
+    /// Creates a grant that only DAV accepts, and returns its password.
+    ///
+    /// # Errors
+    ///
+    /// Fails at the limit of grants, or if the file cannot be written.
+    pub fn admit_dav(
+        &self,
+        request: GrantRequest,
+        identity: &IdentityId,
+    ) -> Result<String, ApiError> {
+        let password = BASE32_NOPAD.encode(&clock::random::<16>()).to_ascii_lowercase();
+        self.insert(request, identity, dav_hash_of(&password))?;
+        Ok(password)
+    }
+
+    fn insert(
+        &self,
+        request: GrantRequest,
+        identity: &IdentityId,
+        hash: String,
+    ) -> Result<Grant, ApiError> {
         if self.kept().apps.len() >= GRANTS_MAX {
             let message =
                 format!("cannot authorize the app: reached the limit of {GRANTS_MAX} grants");
             return Err(ApiError::new(Problem::TOO_LARGE, message).hint("rhizome app list"));
         }
         let created_ms = clock::now_ms();
-        let token = format!("{TOKEN_PREFIX}{}", HEXLOWER.encode(&clock::random::<32>()));
         let grant = Grant {
             id: HEXLOWER.encode(&clock::random::<4>()),
             app: request.app,
@@ -137,16 +161,25 @@ impl Apps {
             grant: grant.clone(),
             identity: identity.to_string(),
             earlier: None,
-            token: hash_of(&token),
+            token: hash,
         };
         self.0.change(|kept| kept.apps.push(admitted))?;
-        Ok((grant, token))
+        Ok(grant)
     }
 
     /// Who shows this token.
     pub fn find(&self, token: &str) -> Option<Admitted> {
+        self.find_hash(&hash_of(token))
+    }
+
+    /// The DAV account with this password.
+    pub fn find_dav(&self, password: &str) -> Option<Admitted> {
+        self.find_hash(&dav_hash_of(password))
+    }
+
+    fn find_hash(&self, hash: &str) -> Option<Admitted> {
         // Hashes are compared: how much of one is right tells nothing about a token.
-        let (hash, now_ms) = (hash_of(token), clock::now_ms());
+        let now_ms = clock::now_ms();
         self.kept().apps.iter().find(|one| one.token == hash && !one.is_over(now_ms)).cloned()
     }
 
@@ -216,6 +249,11 @@ impl Apps {
 
 fn hash_of(token: &str) -> String {
     blake3::hash(token.as_bytes()).to_string()
+}
+
+/// A separate hash domain, so that no release accepts a DAV password as a token, or the reverse.
+fn dav_hash_of(password: &str) -> String {
+    HEXLOWER.encode(&blake3::derive_key("rhizome dav password v1", password.as_bytes()))
 }
 
 #[cfg(test)]

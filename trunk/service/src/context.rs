@@ -35,7 +35,7 @@ impl Registry for PodRegistry<'_> {
 }
 
 /// A pod's caller, as handlers see it.
-pub(crate) struct PodContext(pub Caller);
+pub struct PodContext(pub Caller);
 
 impl Context for PodContext {
     fn replica(&self) -> Result<Arc<dyn Platform>, ApiError> {

@@ -13,6 +13,7 @@ mod context;
 pub mod methods;
 pub mod urls;
 
+pub use context::PodContext;
 pub use rhizome_node::methods::{reply, request, streams};
 
 use apps::Apps;

@@ -13,12 +13,14 @@ const IGNORE: &str = ".gitignore";
 const TAKEN: [&str; 4] = ["apps", "current", PORT, REMOVED];
 
 /// What else it makes.
-const OWN: [&str; 16] = [
+const OWN: [&str; 18] = [
     "node-id",
     "host-storage.json*",
     "unused-tenants",
     "apps.json",
     "backups.json",
+    "dav.json",
+    "dav-tls.pem*",
     "pins.json",
     "folders.json",
     "folder-state",

@@ -11,6 +11,8 @@ async fn every_declared_method_has_exactly_one_handler() {
         let is_built = match name {
             AdminOpen::NAME => cfg!(feature = "admin"),
             ConsoleOpen::NAME => cfg!(feature = "console"),
+            // The `rhizome` program registers these.
+            _ if name.starts_with("dav.") => false,
             _ => true,
         };
         // No request is a number, so a registered handler rejects this one without running.

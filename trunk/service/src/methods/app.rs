@@ -96,8 +96,12 @@ fn at(node: &Node, installed: Installed) -> Installed {
     Installed { address, ..installed }
 }
 
-/// Where apps ask, once the door is open.
-async fn address(node: &Node) -> Result<String, ApiError> {
+/// The URL of the app port, once it is open.
+///
+/// # Errors
+///
+/// Fails if the port does not open.
+pub async fn address(node: &Node) -> Result<String, ApiError> {
     let mut web = node.local_port().watch_address();
     let opened = tokio::time::timeout(OPENING, web.wait_for(Option::is_some)).await;
     let address = opened.ok().and_then(Result::ok).and_then(|address| *address);
