@@ -1,7 +1,12 @@
 //! iCalendar: each event, task and journal entry becomes a document. Recurrence rules are kept, not
 //! expanded.
 
+mod header;
+mod normalize;
+mod notation;
+mod series;
 mod write;
+mod zone_names;
 mod zones;
 
 use std::collections::BTreeSet;
@@ -9,12 +14,14 @@ use std::rc::Rc;
 
 use crate::contacts::UNIQUE_ID_BYTES_MIN;
 use crate::content_lines::{self, Line, Lines, Mapping, Shape, find, mapped_fields, split_nested};
-use crate::field::{Field, Fields, short_hash};
+use crate::field::{Field, Fields, content_hash, short_hash};
 use crate::import::{Draft, Origin};
 use crate::importer::Importer;
 use crate::item::{ItemError, LossKind, SkipReason};
 use crate::names::cut;
 use crate::records::{Input, Record, Records};
+use crate::revision::Revision;
+use header::Header;
 pub use write::CalendarWriter;
 use zones::{Moment, Zones};
 
@@ -40,25 +47,19 @@ const TIMES: [(&str, &str); 4] =
 
 pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
     let (mut lines, path) = (Lines::open(file)?, file.path.clone());
-    let mut zones = Zones::default();
-    while lines.seek("VTIMEZONE") {
-        zones.add(lines.component("VTIMEZONE").unwrap_or_default());
-    }
-    lines.at = 0;
     if !lines.any(|line| {
         line.is("BEGIN", "VCALENDAR") || TYPES.iter().any(|(name, _)| line.is("BEGIN", name))
     }) {
         return Err(ItemError::invalid("not an iCalendar file: BEGIN:VCALENDAR is missing"));
     }
     lines.at = 0;
-    let (zones, mut calendar) = (Rc::new(zones), None);
+    let mut header = Rc::new(Header::read(&mut lines));
     Ok(Box::new(std::iter::from_fn(move || {
         loop {
             let start = lines.at;
             let line = lines.next()?;
             match (line.name.as_str(), line.value.as_str()) {
-                ("BEGIN" | "END", "VCALENDAR") => calendar = None,
-                ("X-WR-CALNAME" | "NAME", _) => calendar = Some(cut(&line.text(), 200).to_owned()),
+                ("BEGIN" | "END", "VCALENDAR") => header = Rc::new(Header::read(&mut lines)),
                 ("END", name) => {
                     return Some(Record::failed(ItemError::invalid(format!(
                         "BEGIN:{} is missing",
@@ -76,13 +77,12 @@ pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
                         let reason = SkipReason::Unsupported("not an event, task or journal entry");
                         return Some(Record::failed(ItemError::Skipped(reason)));
                     };
-                    let (path, zones, calendar) =
-                        (path.clone(), Rc::clone(&zones), calendar.clone());
+                    let (path, header) = (path.clone(), Rc::clone(&header));
                     let losses = std::mem::take(&mut lines.losses);
                     return Some(Record::new(lines.at - start, move |origin| {
-                        let mut draft = document(origin, &path, component, &zones);
+                        let mut draft = document(origin, &path, component, &header);
                         draft.text("type", kind);
-                        draft.optional("calendar", calendar.as_deref());
+                        name_calendar(&mut draft, &path, &header);
                         draft.losses.extend(losses);
                         Ok(draft)
                     }));
@@ -93,29 +93,59 @@ pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
     })))
 }
 
-fn document(origin: &Origin<'_>, path: &str, lines: Vec<Line>, zones: &Zones) -> Draft {
+fn document(origin: &Origin<'_>, path: &str, lines: Vec<Line>, header: &Header) -> Draft {
     let (mut own, nested) = split_nested(lines);
     let value = |name| find(&own, name).map_or("", |line| line.value.trim());
     let names =
         if value("UID").is_empty() { ["SUMMARY", "DTSTART"] } else { ["UID", "RECURRENCE-ID"] };
     let mut draft = Draft::record(Importer::Calendar, path, &short_hash(names.map(value)));
     draft.has_weak_id = value("UID").len() < UNIQUE_ID_BYTES_MIN;
+    let zones = &normalize::normalize(&mut own, header);
+    if header.method.as_deref() == Some("CANCEL") {
+        match own.iter_mut().find(|line| line.name == "STATUS") {
+            Some(status) => status.value = "CANCELLED".to_owned(),
+            None => own.push(Line::new("STATUS", "CANCELLED")),
+        }
+    }
     draft.fields = mapped_fields(&FIELDS, &own);
     draft.fields.extend(time_fields(&own, zones, &mut draft.losses));
     let time = |name| zones.utc(&Moment::parse(find(&own, name)?)?);
     draft.times(time("CREATED"), time("LAST-MODIFIED"));
     // Many servers set DTSTAMP to the time of the export, so it must not count as a change.
-    draft.unhashed_time("stampedAt", time("DTSTAMP"));
+    let stamped = time("DTSTAMP");
+    draft.unhashed_time("stampedAt", stamped);
     own.retain(|line| line.name != "DTSTAMP");
     own.extend(nested);
     let used: BTreeSet<&str> = own.iter().filter_map(|line| line.parameter("TZID")).collect();
     draft.optional(
         "vtimezone",
-        Some(&used.into_iter().filter_map(|id| zones.stored(id)).collect::<String>()),
+        Some(
+            &used
+                .into_iter()
+                .filter_map(|id| zones.stored(id).or(header.zones.stored(id)))
+                .collect::<String>(),
+        ),
     );
     content_lines::detach(&mut own, origin.options, &mut draft);
     draft.text("icalendar", content_lines::stored(&own));
+    let method = header.method.clone();
+    draft.revision =
+        Some(Box::new(Revision { stamped, method, ..Revision::of_event(&draft.fields) }));
     draft
+}
+
+/// Sets `calendar` if the file states a name. A name from the path is only a default for the plan,
+/// so that renaming a file changes nothing.
+fn name_calendar(draft: &mut Draft, path: &str, header: &Header) {
+    let revision = draft.revision.get_or_insert_default();
+    if let Some(name) = &header.name {
+        revision.calendar = Some(name.clone());
+        revision.unnamed_hash = Some(content_hash(&draft.collection, &draft.fields));
+        draft.text("calendar", name);
+    } else if header.method.is_none() {
+        let uid = draft.fields.get("uid").and_then(Field::as_text).unwrap_or_default();
+        revision.calendar = header::name_from_path(path, uid).map(str::to_owned);
+    }
 }
 
 /// The times in UTC, with `allDay`, `timeZone` and `floating`.

@@ -1,13 +1,16 @@
 //! Contacts: vCard 2.1, 3.0 and 4.0 in, vCard 3.0 or 4.0 out.
 
+mod group;
+
 use crate::content_lines::{
     self, Line, Lines, Mapping, Shape, apply_edits, component_text, find, mapped_fields,
 };
-use crate::field::{Field, Fields, short_hash};
-use crate::import::{Draft, Origin};
+use crate::field::{Field, Fields, content_hash, short_hash};
+use crate::import::{Draft, Former, Origin};
 use crate::importer::Importer;
 use crate::item::ItemError;
 use crate::records::{Input, Record, Records};
+use crate::revision::Revision;
 
 /// A shorter UID is probably a counter, which other files use too.
 pub(crate) const UNIQUE_ID_BYTES_MIN: usize = 16;
@@ -28,7 +31,7 @@ const FIELDS: [Mapping; 13] = [
     ),
     ("organization", "ORG", Shape::List(';')),
     ("jobTitle", "TITLE", Shape::Text),
-    ("birthday", "BDAY", Shape::Text),
+    ("birthday", "BDAY", Shape::Date),
     ("note", "NOTE", Shape::Text),
     ("tags", "CATEGORIES", Shape::List(',')),
     ("uid", "UID", Shape::Text),
@@ -40,6 +43,7 @@ pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
         return Err(ItemError::invalid("not a vCard file: BEGIN:VCARD is missing"));
     }
     lines.at = 0;
+    let mut legacy_end = 0;
     Ok(Box::new(std::iter::from_fn(move || {
         let (start, path) = (lines.at, path.clone());
         if lines
@@ -49,10 +53,19 @@ pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
         {
             return Some(Record::failed(ItemError::invalid("BEGIN:VCARD is missing")));
         }
-        let card = lines.component("VCARD");
+        let (body, repairs) = (lines.at, lines.repairs);
+        let (card, mut legacy) = (lines.component("VCARD"), None);
+        if lines.repairs > repairs && body >= legacy_end {
+            (legacy, legacy_end) = lines.legacy_card(body);
+        }
         let losses = std::mem::take(&mut lines.losses);
         Some(Record::new(lines.at - start, move |origin| {
             let mut draft = document(origin, &path, card?);
+            draft.former = legacy.map(|lines| {
+                let old = document(origin, &path, lines);
+                let hash = content_hash(&old.collection, &old.fields);
+                Box::new(Former { name: Some(old.original_id), hash })
+            });
             draft.losses.extend(losses);
             Ok(draft)
         }))
@@ -60,6 +73,7 @@ pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
 }
 
 fn document(origin: &Origin<'_>, path: &str, mut lines: Vec<Line>) -> Draft {
+    content_lines::add_labels(&mut lines);
     complete(&mut lines);
     let value = |name| {
         find(&lines, name).map(|line| line.text().trim().to_owned()).filter(|it| !it.is_empty())
@@ -79,6 +93,8 @@ fn document(origin: &Origin<'_>, path: &str, mut lines: Vec<Line>) -> Draft {
     draft.fields = mapped_fields(&FIELDS, &lines);
     let modified = draft.date(value("REV").as_deref());
     draft.times(None, modified);
+    draft.revision = Some(Box::new(Revision { modified, ..Revision::default() }));
+    group::read(&lines, &mut draft);
     content_lines::detach(&mut lines, origin.options, &mut draft);
     draft.text("vcard", content_lines::stored(&lines));
     draft
@@ -126,6 +142,7 @@ pub fn vcard_text(fields: &Fields, file: &dyn Fn(usize) -> Option<Vec<u8>>) -> O
     if lines.is_empty() {
         return None;
     }
+    group::apply_edits(fields, &mut lines);
     complete(&mut lines);
     Some(component_text("VCARD", &lines))
 }

@@ -3,8 +3,13 @@
 //! A document keeps all its lines, plus ordinary fields for the common properties. An export writes
 //! the kept lines and regenerates only those whose field was edited, so nothing is lost either way.
 
+mod date;
+mod edit;
 mod mapping;
+mod pairing;
 mod read;
+
+use std::collections::BTreeSet;
 
 use data_encoding::BASE64;
 use ical_vcard::Contentline;
@@ -17,11 +22,15 @@ use crate::names::cut;
 use crate::options::Options;
 use crate::text::base64;
 
-pub(crate) use mapping::{Mapping, Shape, apply_edits, mapped_fields};
+pub(crate) use edit::apply_edits;
+pub(crate) use mapping::{Mapping, Shape, mapped_fields};
 pub(crate) use read::Lines;
 
 /// Stands in a kept line for base64 data that became an attachment; the index follows.
 const PLACEHOLDER: &str = "rhizome-attachment:";
+
+/// Apple and Google put a custom label on a second line of the same group.
+const LABEL: &str = "X-ABLABEL";
 
 /// A line has at most 75 bytes, including the space that marks a continuation.
 const FOLD_BYTES: usize = 74;
@@ -33,6 +42,8 @@ pub(crate) struct Line {
     pub(crate) name: String,
     pub(crate) parameters: Vec<(String, Vec<String>)>,
     pub(crate) value: String,
+    /// A label in Android's notation, until [`add_labels`] gives it a line.
+    pub(crate) label: Option<String>,
 }
 
 impl Line {
@@ -43,6 +54,20 @@ impl Line {
     pub(crate) fn with(mut self, parameter: &str, value: &str) -> Self {
         self.parameters.push((parameter.to_owned(), vec![value.to_owned()]));
         self
+    }
+
+    /// Replaces a parameter in place, or removes it if there are no values.
+    pub(crate) fn set_parameter<'a>(
+        &mut self,
+        name: &str,
+        values: impl IntoIterator<Item = &'a str>,
+    ) {
+        let values: Vec<String> = values.into_iter().map(str::to_owned).collect();
+        let at = self.parameters.iter().take_while(|it| it.0 != name).count();
+        self.parameters.retain(|it| it.0 != name);
+        if !values.is_empty() {
+            self.parameters.insert(at, (name.to_owned(), values));
+        }
     }
 
     fn parse(text: &str) -> Option<Self> {
@@ -58,6 +83,7 @@ impl Line {
             name: line.name().to_uppercase(),
             parameters: parameters.collect(),
             value: line.value().to_owned(),
+            label: None,
         })
     }
 
@@ -115,6 +141,36 @@ impl Line {
         }
         parts.push(part);
         parts
+    }
+}
+
+/// Hands out unused group names.
+struct Groups {
+    used: BTreeSet<String>,
+    last: usize,
+}
+
+impl Groups {
+    fn of(lines: &[Line]) -> Self {
+        Self { used: lines.iter().filter_map(|line| line.group.clone()).collect(), last: 0 }
+    }
+
+    /// The line that labels `line`, which gets a group if it has none.
+    fn label(&mut self, line: &mut Line, label: &str) -> Line {
+        while line.group.is_none() {
+            self.last += 1;
+            line.group = Some(format!("ITEM{}", self.last)).filter(|it| !self.used.contains(it));
+        }
+        Line { group: line.group.clone(), ..Line::new(LABEL, escape(label)) }
+    }
+}
+
+/// Rewrites Android's custom labels in the notation that other address books read.
+pub(crate) fn add_labels(lines: &mut Vec<Line>) {
+    let mut groups = Groups::of(lines);
+    for mut line in std::mem::take(lines) {
+        let label = line.label.take().map(|label| groups.label(&mut line, &label));
+        lines.extend([line].into_iter().chain(label));
     }
 }
 

@@ -14,6 +14,7 @@ use crate::names::cut;
 use crate::options::Options;
 use crate::path::file_name;
 use crate::records::{self, RecordCursor};
+use crate::revision::Revision;
 use crate::source::{Source, SourceError};
 use crate::time::parse_informal;
 use crate::{google_keep, markdown, notion};
@@ -112,7 +113,11 @@ impl<'s> Import<'s> {
                 |draft| if names(&draft, item) { Ok(draft) } else { Err(ItemError::Changed) },
             );
         match draft {
-            Ok(draft) => Ok(draft.finish(&item.key, &item.path)),
+            Ok(mut draft) => {
+                let calendar = item.calendar.clone().map(Field::Text);
+                draft.unhashed.extend(calendar.map(|name| ("calendar".to_owned(), name)));
+                Ok(draft.finish(&item.key, &item.path))
+            }
             Err(source) => Err(ItemFailure { path: item.path.clone(), source }),
         }
     }
@@ -183,7 +188,7 @@ fn names(draft: &Draft, item: &PlannedItem) -> bool {
     draft.original_id == *item.own.as_ref().unwrap_or(&item.key.original_id)
 }
 
-/// How release 0.1.0 identified an item. Matching on it prevents duplicates after an upgrade.
+/// How an earlier release identified an item. Matching on it prevents duplicates after an upgrade.
 #[derive(Clone, Debug)]
 pub(crate) struct Former {
     /// Its original id, if that differs.
@@ -201,6 +206,10 @@ pub(crate) struct Draft {
     /// Whether unrelated items in other files may have the same `original_id`.
     pub(crate) has_weak_id: bool,
     pub(crate) former: Option<Box<Former>>,
+    /// The original ids of documents that an earlier release wrongly made from this item.
+    pub(crate) replaces: Vec<String>,
+    /// If set, several copies of the item in one source become one document.
+    pub(crate) revision: Option<Box<Revision>>,
     pub(crate) fields: Fields,
     pub(crate) attachments: Vec<Attachment>,
     pub(crate) losses: Vec<LossKind>,
@@ -218,6 +227,8 @@ impl Draft {
             twin: None,
             has_weak_id: false,
             former: None,
+            replaces: Vec::new(),
+            revision: None,
             fields: Fields::new(),
             attachments: Vec::new(),
             losses: Vec::new(),

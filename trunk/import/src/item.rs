@@ -128,6 +128,12 @@ pub enum SkipReason {
     /// The item was not changed since, and lacks attachments that it has here.
     #[error("already imported with attachments that this source lacks")]
     Poorer,
+    /// The source has the same item again, or a newer version of it.
+    #[error("the source has another copy of this item that is at least as new")]
+    Duplicate,
+    /// It lacks details of an event that is already known.
+    #[error("a reply, cancellation or partial copy does not replace the complete event")]
+    Partial,
     /// An archive inside the source; it may be imported by itself.
     #[error("nested archive: import it separately")]
     NestedArchive,
@@ -150,6 +156,9 @@ pub struct PlannedItem {
     /// The name that it shares with others there, if it is called otherwise for that.
     #[serde(skip)]
     pub(crate) own: Option<String>,
+    /// The calendar of an event whose file states none.
+    #[serde(skip)]
+    pub(crate) calendar: Option<String>,
     /// What will happen to it.
     pub action: Action,
     /// The file it is in.

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use crate::copies::Assignment;
 use crate::earlier::Earlier;
 use crate::importer::Importer;
-use crate::item::{Action, DocumentId, ItemKey, Known, Loss, PlannedItem, SkipReason};
+use crate::item::{Action, DocumentId, ItemKey, Loss, PlannedItem, SkipReason};
 use crate::layout::{Column, Layout};
 use crate::report::REPORT_LINES_MAX;
+use crate::revision::Revision;
 use crate::survey::{Found, Item, Survey, What};
-use crate::twins;
 
 /// How many items one import may have; a plan of this size takes a few hundred megabytes.
 pub const ITEMS_MAX: usize = 1_000_000;
@@ -40,6 +41,8 @@ pub struct Plan {
     pub sample: Vec<Sample>,
     #[serde(skip)]
     headers: BTreeMap<String, Vec<Column>>,
+    #[serde(skip)]
+    surplus: Vec<DocumentId>,
 }
 
 /// A plan in numbers.
@@ -121,24 +124,38 @@ impl Survey {
         edited: &mut dyn FnMut(&ItemKey) -> bool,
     ) -> Plan {
         let Survey { importer, found, losses, headers, .. } = self;
-        let mut names = twins::names(&found, earlier);
+        let key = |importer, name: &str| ItemKey {
+            importer,
+            scope: scope.to_owned(),
+            original_id: name.to_owned(),
+        };
+        let Assignment { mut names, copies, mut surplus } =
+            Assignment::new(&found, earlier, &mut |item, name| edited(&key(item.format, name)));
+        let series = main_events(&found, earlier);
         let mut plan = Plan { headers, ..Plan::empty(importer) };
         let mut recognised = 0;
         for (at, Found { path, row, bytes, what }) in found.into_iter().enumerate() {
-            let key = |original_id| ItemKey { importer, scope: scope.to_owned(), original_id };
             let item = match what {
                 What::Other(action) => {
-                    PlannedItem { key: key(path.clone()), own: None, action, path, row, bytes }
+                    let key = key(importer, &path);
+                    PlannedItem { key, own: None, calendar: None, action, path, row, bytes }
                 }
                 What::Item(item) => {
                     let name = names.remove(&at);
                     let own = name.is_some().then(|| item.name.clone());
-                    let key = key(name.unwrap_or_else(|| item.name.clone()));
-                    let key = ItemKey { importer: item.format, ..key };
-                    let known = earlier.items.get(&key.original_id);
-                    recognised += u64::from(known.is_some());
-                    let action = judge(&item, known, || edited(&key));
-                    let planned = PlannedItem { key, own, action, path, row, bytes };
+                    let key = key(item.format, name.as_ref().unwrap_or(&item.name));
+                    recognised += u64::from(earlier.items.contains_key(&key.original_id));
+                    let calendar =
+                        default_calendar(&item, earlier.events.get(&key.original_id), &series);
+                    let action = match copies.get(&at) {
+                        Some(reason) => Action::Skip(*reason),
+                        None => judge(&item, &key.original_id, earlier, &series, || edited(&key)),
+                    };
+                    for original_id in surplus.remove(&at).unwrap_or_default() {
+                        plan.surplus.push(ItemKey { original_id, ..key.clone() }.document_id());
+                        recognised += 1;
+                    }
+                    let planned = PlannedItem { key, own, calendar, action, path, row, bytes };
                     plan.taste(&planned, &item);
                     planned
                 }
@@ -158,15 +175,61 @@ impl Survey {
     }
 }
 
-/// What happens to an item that is remembered as `known`.
-fn judge(item: &Item, known: Option<&Known>, edited: impl FnOnce() -> bool) -> Action {
-    let Some(known) = known else { return Action::New };
+/// The calendar of each main event, by UID.
+type MainEvents = BTreeMap<String, Option<String>>;
+
+fn main_events(found: &[Found], earlier: &Earlier) -> MainEvents {
+    let own = found.iter().filter_map(|found| found.item()?.revision.as_deref());
+    let mut calendars = MainEvents::new();
+    for event in earlier.events.values().chain(own).filter(|event| !event.is_response()) {
+        if let Some((uid, None)) = event.key() {
+            let calendar = calendars.entry(uid.to_owned()).or_default();
+            *calendar = calendar.take().or_else(|| event.calendar.clone());
+        }
+    }
+    calendars
+}
+
+/// An event whose file states no calendar stays in its calendar, or joins that of its series.
+fn default_calendar(item: &Item, stored: Option<&Revision>, series: &MainEvents) -> Option<String> {
+    let own = item.revision.as_deref().filter(|own| own.unnamed_hash.is_none())?;
+    let follows = own.occurrence.is_some() || own.calendar.is_none();
+    let main = own.uid.as_ref().filter(|_| follows).and_then(|uid| series.get(uid));
+    stored.and_then(|it| it.calendar.clone()).or_else(|| main.unwrap_or(&own.calendar).clone())
+}
+
+/// What happens to an item that is called `name`.
+fn judge(
+    item: &Item,
+    name: &str,
+    earlier: &Earlier,
+    series: &MainEvents,
+    edited: impl FnOnce() -> bool,
+) -> Action {
+    let (own, stored) = (item.revision.as_deref(), earlier.events.get(name));
+    let Some(known) = earlier.items.get(name) else {
+        // A reply about one occurrence would replace that occurrence.
+        let answered = own.filter(|own| own.is_response()).and_then(|own| own.uid.as_ref());
+        let is_known = answered.is_some_and(|uid| series.contains_key(uid));
+        return if is_known { Action::Skip(SkipReason::Partial) } else { Action::New };
+    };
     let is_old = |since_ms: i64| item.changed_ms.is_none_or(|changed_ms| changed_ms < since_ms);
     let is_as_old = |since_ms: i64| item.changed_ms == Some(since_ms);
-    if known.content_hash == item.content_hash {
-        Action::Same
+    let event = own.zip(stored);
+    // An export states the calendar name that the first import took from the path.
+    let unnamed =
+        event.and_then(|(own, it)| own.unnamed_hash.filter(|_| own.calendar == it.calendar));
+    let was_misread = item.former.as_ref().is_some_and(|it| it.hash == known.content_hash);
+    if known.content_hash == item.content_hash || unnamed == Some(known.content_hash) {
+        let gains_calendar = stored.is_some_and(|it| it.calendar.is_none())
+            && default_calendar(item, stored, series).is_some();
+        if gains_calendar && !edited() { Action::Update } else { Action::Same }
     } else if edited() {
         Action::Skip(SkipReason::Edited)
+    } else if let Some(reason) = event.and_then(|(own, stored)| own.objection(stored)) {
+        Action::Skip(reason)
+    } else if was_misread || event.is_some_and(|(own, stored)| own.is_newer(stored)) {
+        Action::Update
     } else if known.since_ms.is_some_and(is_old) || known.outdated.contains(&item.content_hash) {
         Action::Skip(SkipReason::Older)
     } else if item.attachments < known.attachments && known.since_ms.is_some_and(is_as_old) {
@@ -178,6 +241,13 @@ fn judge(item: &Item, known: Option<&Known>, edited: impl FnOnce() -> bool) -> A
 }
 
 impl Plan {
+    /// Documents that an earlier release made from these items in error, such as duplicates. The
+    /// caller deletes the unedited ones after it has written the items.
+    #[must_use]
+    pub fn surplus(&self) -> &[DocumentId] {
+        &self.surplus
+    }
+
     /// The row and column order of each table and bookmark file.
     pub fn layouts(&self) -> impl Iterator<Item = Layout> {
         self.items.chunk_by(|left, right| left.path == right.path).filter_map(|file| {
@@ -219,6 +289,7 @@ impl Plan {
             losses_left_out: 0,
             sample: Vec::new(),
             headers: BTreeMap::new(),
+            surplus: Vec::new(),
         }
     }
 

@@ -12,6 +12,7 @@ use crate::item::{Action, ItemError, Loss, SkipReason};
 use crate::layout::Column;
 use crate::path::{extension, file_name, hidden_part};
 use crate::plan::{ITEMS_MAX, PlanError, Progress};
+use crate::revision::Revision;
 use crate::source::Refusal;
 use crate::twins;
 
@@ -55,6 +56,8 @@ pub(crate) struct Item {
     pub(crate) twin: Option<String>,
     pub(crate) has_weak_id: bool,
     pub(crate) former: Option<Box<Former>>,
+    pub(crate) replaces: Vec<String>,
+    pub(crate) revision: Option<Box<Revision>>,
     pub(crate) format: Importer,
     pub(crate) content_hash: ContentHash,
     pub(crate) changed_ms: Option<i64>,
@@ -76,6 +79,8 @@ impl Survey {
     #[must_use]
     pub fn continues(&self, earlier: &Earlier, place: Place) -> bool {
         let names = twins::names(&self.found, earlier);
+        let stored: BTreeSet<&String> = earlier.items.keys().collect();
+        let was_imported = |id: &String| twins::variants(id, &stored).next().is_some();
         let mut items = Common { theirs: earlier.items.len(), ..Common::default() };
         for (at, found) in self.found.iter().enumerate() {
             let Some(item) = found.item() else { continue };
@@ -86,6 +91,9 @@ impl Survey {
                 let was_equal = item.former.as_ref().is_some_and(|former| former.hash == *before);
                 items.named += 1;
                 items.equal += usize::from(was_equal || known.content_hash == item.content_hash);
+            } else if !item.replaces.is_empty() && item.replaces.iter().all(was_imported) {
+                items.named += 1;
+                items.equal += 1;
             }
         }
         let is_table = self.importer.is_tabular();
@@ -236,6 +244,8 @@ impl Surveyor<'_> {
                     twin: draft.twin,
                     has_weak_id: draft.has_weak_id,
                     former: draft.former,
+                    replaces: draft.replaces,
+                    revision: draft.revision,
                     format: self.format,
                     changed_ms: draft.changed_ms.or(file_ms),
                     attachments: draft.attachments.len() as u64,

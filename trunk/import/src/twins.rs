@@ -9,6 +9,9 @@ use crate::field::ContentHash;
 use crate::item::Known;
 use crate::survey::{Found, Item};
 
+/// Limits searches among earlier items with one id, which would otherwise be quadratic.
+const CANDIDATES_MAX: usize = 64;
+
 /// What items are called instead of their own names, by their places in `found`.
 pub(crate) fn names(found: &[Found], earlier: &Earlier) -> BTreeMap<usize, String> {
     let items = found.iter().enumerate().filter_map(|(at, found)| {
@@ -26,14 +29,29 @@ pub(crate) fn names(found: &[Found], earlier: &Earlier) -> BTreeMap<usize, Strin
 }
 
 /// Matches items that look new to earlier items that are otherwise unclaimed: by the name that
-/// release 0.1.0 gave them, or, for rows, by content, which does not depend on column order.
+/// an earlier release gave them; for events, by UID and occurrence; or, for rows, by content, which
+/// does not depend on column order.
 fn adopt(found: &[Found], earlier: &Earlier, names: &mut BTreeMap<usize, String>) {
     let mut free: BTreeSet<&String> = earlier.items.keys().collect();
     let items = found.iter().enumerate().filter_map(|(at, found)| Some((at, found.item()?)));
     let mut new: Vec<_> =
         items.filter(|(at, item)| !free.remove(names.get(at).unwrap_or(&item.name))).collect();
+    let events = free.iter().filter_map(|name| Some((earlier.events.get(*name)?.key()?, *name)));
+    let mut by_event = BTreeMap::<_, Vec<&String>>::new();
+    events.for_each(|(key, name)| by_event.entry(key).or_default().push(name));
     new.retain(|(at, item)| {
-        let name = item.former.as_ref().and_then(|former| free.take(former.name.as_ref()?));
+        let same_event = || {
+            let revision = item.revision.as_ref()?;
+            let in_calendar = |name: &&String| {
+                revision.unnamed_hash.is_none()
+                    || earlier.events[*name].calendar == revision.calendar
+            };
+            // Several documents can be unrelated events from a generator that reuses a UID.
+            let names = by_event.get(&revision.key()?).filter(|names| names.len() == 1);
+            names?.iter().copied().find(in_calendar)
+        };
+        let name = former_name(item, &free, earlier).or_else(same_event);
+        let name = name.filter(|name| free.remove(name));
         names.extend(name.map(|name| (*at, name.clone())));
         name.is_none()
     });
@@ -47,6 +65,36 @@ fn adopt(found: &[Found], earlier: &Earlier, names: &mut BTreeMap<usize, String>
         let name = hashes.find_map(|hash| by_content.get_mut(&(file_of(&item.name), hash))?.pop());
         names.extend(name.map(|name| (at, name.clone())));
     }
+}
+
+/// The unclaimed name that an earlier release gave to `item`.
+fn former_name<'a>(
+    item: &Item,
+    free: &BTreeSet<&'a String>,
+    earlier: &Earlier,
+) -> Option<&'a String> {
+    let former = item.former.as_ref()?;
+    let id = former.name.as_ref()?;
+    let file = item.twin.as_ref().and_then(|twin| twin.strip_prefix(&item.name));
+    let in_file = file.filter(|file| file.starts_with('/')).map(|file| format!("{id}{file}."));
+    let names = || variants(id, free).take(CANDIDATES_MAX);
+    names()
+        .find(|name| *name == id || earlier.items[*name].content_hash == former.hash)
+        .or_else(|| names().find(|name| in_file.as_ref().is_some_and(|it| name.starts_with(it))))
+}
+
+/// Those of `names` that are `id`, `id.N` or `id/FILE.N`.
+pub(crate) fn variants<'a>(
+    id: &str,
+    names: &BTreeSet<&'a String>,
+) -> impl Iterator<Item = &'a String> {
+    // `0` follows `.` and `/`.
+    let range = names.range::<String, _>(id.to_owned()..format!("{id}0")).copied();
+    range.filter(move |name| {
+        let suffix = &name[id.len()..];
+        let is_count = suffix.strip_prefix('.').is_some_and(|it| it.parse::<u64>().is_ok());
+        suffix.is_empty() || is_count || suffix.starts_with('/')
+    })
 }
 
 /// An item that may share its name.
@@ -70,7 +118,12 @@ fn names_of_group(group: &[Twin<'_>], earlier: &Earlier) -> Vec<(usize, String)>
     }
     let (mut names, mut taken, mut changed) = (Vec::new(), BTreeSet::new(), Vec::new());
     for twin in group {
-        match before.get_mut(&twin.item.content_hash).and_then(Vec::pop) {
+        let equal = before.get_mut(&twin.item.content_hash).and_then(|names| {
+            let mut last = (0..names.len()).rev().take(CANDIDATES_MAX);
+            let in_file = last.find(|at| names[*at].starts_with(twin.file));
+            in_file.map(|at| names.remove(at)).or_else(|| names.pop())
+        });
+        match equal {
             Some(name) => {
                 free.remove(name);
                 taken.insert(name);
@@ -142,6 +195,8 @@ mod tests {
                 changed_ms: None,
                 has_weak_id: false,
                 former: None,
+                replaces: Vec::new(),
+                revision: None,
                 format: crate::Importer::Keep,
                 attachments: 0,
                 attachment_bytes: 0,

@@ -1,6 +1,12 @@
 //! Writes documents as an iCalendar file.
 
-use super::zones::Zones;
+use std::collections::BTreeMap;
+
+use jiff::civil::DateTime;
+
+use super::notation::{Notation, UTC};
+use super::series::{Pattern, Series};
+use super::zones::{Moment, Zones};
 use super::{FIELDS, TIMES, TYPES, time_fields};
 use crate::content_lines::{
     Line, apply_edits, component_text, escape, find, folded, restored, split_nested,
@@ -13,6 +19,20 @@ use crate::time::to_utc;
 pub struct CalendarWriter {
     zones: Zones,
     components: String,
+    /// By UID.
+    series: BTreeMap<String, Series>,
+    overrides: Vec<Override>,
+}
+
+/// A `RECURRENCE-ID` line. It is written last, because it depends on the main event.
+struct Override {
+    /// Its position in `components`.
+    offset: usize,
+    uid: String,
+    line: Line,
+    /// The field `recurrenceId`.
+    time: DateTime,
+    notation: Notation,
 }
 
 impl CalendarWriter {
@@ -24,39 +44,36 @@ impl CalendarWriter {
         fields: &Fields,
         file: &dyn Fn(usize) -> Option<Vec<u8>>,
     ) -> bool {
-        let time = |name: &str| match fields.get(name) {
-            Some(Field::TimestampMicros(micros)) => Some(*micros),
-            _ => None,
-        };
+        let time = |name: &str| time_of(fields, name);
         if !fields.contains_key("icalendar") && time("start").or(time("due")).is_none() {
             return false;
         }
-        for zone in restored(fields, "vtimezone", file).split(|line| line.value == "VTIMEZONE") {
-            self.zones.add(zone.to_vec());
-        }
         let (mut own, nested) = split_nested(restored(fields, "icalendar", file));
-        apply_edits(&FIELDS, fields, &mut own);
-        let before = time_fields(&own, &self.zones, &mut Vec::new());
-        let mut names =
-            TIMES.iter().map(|(name, _)| *name).chain(["allDay", "timeZone", "floating"]);
-        if names.any(|name| before.get(name) != fields.get(name)) {
-            own.retain(|line| {
-                line.name != "DURATION" && TIMES.iter().all(|(_, property)| line.name != *property)
-            });
-            own.extend(TIMES.iter().filter_map(|(name, property)| {
-                Some(self.time_line(property, time(name)?, fields))
-            }));
-        }
+        let notation = self.add_zones(fields, &mut own);
+        let before = Pattern::of(&own, &self.zones);
+        edit_texts(fields, &mut own);
+        self.edit_times(fields, &notation, &mut own);
         if find(&own, "UID").is_none() {
             own.push(Line::new("UID", escape(id)));
         }
         let stamp = ["stampedAt", "modifiedAt", "createdAt", "start"].into_iter().find_map(time);
-        own.push(self.time_line("DTSTAMP", stamp.unwrap_or(0), &Fields::new()));
-        own.extend(nested);
-        let kind = TYPES
-            .iter()
-            .find(|(_, kind)| fields.get("type").and_then(Field::as_text) == Some(kind));
-        self.components += &component_text(kind.map_or("VEVENT", |(name, _)| name), &own);
+        own.push(Line::new("DTSTAMP", stamp.unwrap_or(to_utc(0)).strftime(UTC).to_string()));
+        let kind = fields.get("type").and_then(Field::as_text);
+        let name = TYPES.iter().find(|it| Some(it.1) == kind).map_or("VEVENT", |it| it.0);
+        self.components += &format!("BEGIN:{name}\r\n");
+        let uid = find(&own, "UID").map(Line::text).unwrap_or_default();
+        if let Some(time) = time("recurrenceId") {
+            let at = position(&mut own, "RECURRENCE-ID");
+            self.components += &folded(&own[..at]);
+            let (offset, line) = (self.components.len(), own[at].clone());
+            self.overrides.push(Override { offset, uid, line, time, notation });
+            own.drain(..=at);
+        } else if let Some(after) = Pattern::of(&own, &self.zones) {
+            let mut series = Series { before: before.unwrap_or_else(|| after.clone()), after };
+            series.follow(&mut own, &self.zones);
+            self.series.insert(uid, series);
+        }
+        self.components += &format!("{}{}END:{name}\r\n", folded(&own), folded(&nested));
         true
     }
 
@@ -66,23 +83,107 @@ impl CalendarWriter {
         let mut head =
             vec![Line::new("VERSION", "2.0"), Line::new("PRODID", "-//Rhizome//Export//EN")];
         head.extend(name.map(|name| Line::new("X-WR-CALNAME", escape(name))));
-        let zones: String =
-            self.zones.definitions().map(|zone| component_text("VTIMEZONE", zone)).collect();
-        format!("BEGIN:VCALENDAR\r\n{}{zones}{}END:VCALENDAR\r\n", folded(&head), self.components)
+        let mut text = format!("BEGIN:VCALENDAR\r\n{}", folded(&head));
+        text.extend(self.zones.definitions().map(|zone| component_text("VTIMEZONE", zone)));
+        let mut written = 0;
+        for one in &self.overrides {
+            text += &self.components[written..one.offset];
+            text += &folded(&[self.recurrence_id(one)]);
+            written = one.offset;
+        }
+        text + &self.components[written..] + "END:VCALENDAR\r\n"
     }
 
-    fn time_line(&self, property: &str, micros: i64, fields: &Fields) -> Line {
-        let is = |flag: &str| fields.get(flag) == Some(&Field::Bool(true));
-        let line = |time: jiff::civil::DateTime, format: &str| {
-            Line::new(property, time.strftime(format).to_string())
-        };
-        let utc = to_utc(micros);
-        let zone = fields.get("timeZone").and_then(Field::as_text).filter(|zone| *zone != "UTC");
-        match zone.and_then(|zone| Some((zone, self.zones.local(utc, zone)?))) {
-            _ if is("allDay") => line(utc, "%Y%m%d").with("VALUE", "DATE"),
-            _ if is("floating") => line(utc, "%Y%m%dT%H%M%S"),
-            Some((zone, local)) => line(local, "%Y%m%dT%H%M%S").with("TZID", zone),
-            None => line(utc, "%Y%m%dT%H%M%SZ"),
+    /// Adds the document's zones, and renames those that another document defines differently.
+    /// Returns the notation of its times.
+    fn add_zones(&mut self, fields: &Fields, lines: &mut [Line]) -> Notation {
+        let definitions = restored(fields, "vtimezone", &|_| None);
+        let names: BTreeMap<String, String> = definitions
+            .split(|line| line.value == "VTIMEZONE")
+            .filter_map(|zone| self.zones.add_distinct(zone))
+            .collect();
+        for line in lines {
+            if let Some(name) = line.parameter("TZID").and_then(|id| names.get(id)) {
+                line.set_parameter("TZID", Some(name.as_str()));
+            }
+        }
+        match Notation::of_fields(fields) {
+            Notation::Zoned(id) => Notation::Zoned(names.get(&id).cloned().unwrap_or(id)),
+            other => other,
         }
     }
+
+    /// Rewrites the times that differ from their fields, except for a `RECURRENCE-ID`.
+    fn edit_times(&self, fields: &Fields, notation: &Notation, lines: &mut Vec<Line>) {
+        let read = |lines: &[Line]| time_fields(lines, &self.zones, &mut Vec::new());
+        let mut stored = read(lines);
+        let has_same_notation = Notation::of_fields(&stored) == *notation;
+        for (name, property) in TIMES {
+            let time = time_of(fields, name);
+            if time == time_of(&stored, name) && (has_same_notation || time.is_none()) {
+                continue;
+            }
+            if matches!(name, "end" | "due") {
+                lines.retain(|line| line.name != "DURATION");
+            }
+            match time {
+                None => lines.retain(|line| line.name != property),
+                Some(_) if name == "recurrenceId" => {}
+                Some(time) => {
+                    let at = position(lines, property);
+                    // A flight ends in another zone than it starts.
+                    let own = Notation::of_line(&lines[at], &self.zones).filter(|own| {
+                        let zoned =
+                            matches!((own, notation), (Notation::Zoned(_), Notation::Zoned(_)));
+                        zoned && has_same_notation
+                    });
+                    own.as_ref().unwrap_or(notation).write(&mut lines[at], time, &self.zones);
+                }
+            }
+            // With a DURATION, the end follows the start.
+            stored = read(lines);
+        }
+    }
+
+    fn recurrence_id(&self, one: &Override) -> Line {
+        let (zones, mut line) = (&self.zones, one.line.clone());
+        let stored = Moment::parse(&line).and_then(|moment| zones.utc(&moment)).map(to_utc);
+        let is_edited = stored != Some(one.time);
+        match self.series.get(&one.uid) {
+            Some(series) if is_edited || series.has_moved() => {
+                let is_final =
+                    stored.is_some() && is_edited && series.after.may_include(one.time, zones);
+                let time = if is_final { one.time } else { series.occurrence(one.time, zones) };
+                series.after.notation.write(&mut line, time, zones);
+            }
+            None if is_edited => one.notation.write(&mut line, one.time, zones),
+            _ => {}
+        }
+        line
+    }
+}
+
+fn edit_texts(fields: &Fields, lines: &mut Vec<Line>) {
+    let description = |lines: &[Line]| find(lines, "DESCRIPTION").map(Line::text);
+    let before = description(lines);
+    apply_edits(&FIELDS, fields, lines);
+    // Outlook would show this formatted copy of the old text.
+    if description(lines) != before {
+        lines.retain(|line| line.name != "X-ALT-DESC");
+    }
+}
+
+fn time_of(fields: &Fields, name: &str) -> Option<DateTime> {
+    match fields.get(name) {
+        Some(Field::TimestampMicros(micros)) => Some(to_utc(*micros)),
+        _ => None,
+    }
+}
+
+/// The index of a property, which is appended if it is missing.
+fn position(lines: &mut Vec<Line>, property: &str) -> usize {
+    lines.iter().position(|line| line.name == property).unwrap_or_else(|| {
+        lines.push(Line::new(property, ""));
+        lines.len() - 1
+    })
 }

@@ -2,12 +2,15 @@
 //! names, such as Outlook's.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use jiff::civil::{Date, DateTime, Weekday};
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Span};
 
-use crate::content_lines::{self, Line, find};
+use super::series::rule_part;
+use crate::content_lines::{self, Line, escape, find};
+use crate::field::short_hash;
 use crate::time::from_utc;
 
 /// Each event stores the definitions of its zones. Larger ones are dropped if the name is in the
@@ -16,6 +19,8 @@ const STORED_BYTES_MAX: usize = 2_000;
 
 /// Line limit of a zone definition, which is evaluated for every event.
 const LINES_MAX: usize = 4_000;
+
+pub(super) const WEEKDAYS: [&str; 7] = ["MO", "TU", "WE", "TH", "FR", "SA", "SU"];
 
 /// A time as a property states it.
 pub(super) struct Moment<'a> {
@@ -39,6 +44,10 @@ impl<'a> Moment<'a> {
         })
     }
 
+    pub(super) fn zoned(local: DateTime, zone: &'a str) -> Self {
+        Self { local, later: SignedDuration::ZERO, zone: Some(zone), is_date: false }
+    }
+
     /// Adds a `DURATION`. Days follow the calendar; hours are exact (RFC 5545, 3.3.6).
     pub(super) fn plus(self, duration: &str) -> Option<Self> {
         let span: Span = duration.trim().parse().ok()?;
@@ -48,14 +57,20 @@ impl<'a> Moment<'a> {
     }
 }
 
-fn civil(text: &str) -> Option<DateTime> {
+/// An offset as `+0530`.
+pub(super) fn offset_text(offset_s: i64) -> String {
+    let (sign, minutes) = (if offset_s < 0 { '-' } else { '+' }, offset_s.abs() / 60);
+    format!("{sign}{:02}{:02}", minutes / 60, minutes % 60)
+}
+
+pub(super) fn civil(text: &str) -> Option<DateTime> {
     text.trim().trim_end_matches(['Z', 'z']).parse().ok()
 }
 
-/// The zone definitions of a file, by `TZID`.
+/// The zone definitions of a calendar, by `TZID`.
 #[derive(Default)]
 pub(super) struct Zones {
-    defined: BTreeMap<String, Definition>,
+    defined: BTreeMap<String, Arc<Definition>>,
 }
 
 struct Definition {
@@ -71,12 +86,50 @@ impl Zones {
         self.defined.entry(id.text().trim().to_owned()).or_insert_with_key(|id| {
             let text = format!("BEGIN:VTIMEZONE\n{}END:VTIMEZONE\n", content_lines::stored(&lines));
             let iana = iana(id);
-            Definition {
+            Arc::new(Definition {
                 lines,
                 stored: (iana.is_none() || text.len() <= STORED_BYTES_MAX).then_some(text),
                 iana,
-            }
+            })
         });
+    }
+
+    /// Adds a definition, under a new id if its own already has another meaning. Returns the old
+    /// and the new id in that case.
+    pub(super) fn add_distinct(&mut self, lines: &[Line]) -> Option<(String, String)> {
+        let id = find(lines, "TZID")?.text().trim().to_owned();
+        let (text, mut lines) = (content_lines::stored(lines), lines.to_vec());
+        let other = self.defined.get(&id).filter(|other| other.iana.is_none());
+        if other.is_none_or(|other| content_lines::stored(&other.lines) == text) {
+            self.add(lines);
+            return None;
+        }
+        let name = format!("{id} {}", &short_hash([text.as_str()])[..8]);
+        lines.iter_mut().find(|line| line.name == "TZID")?.value = escape(&name);
+        self.add(lines);
+        Some((id, name))
+    }
+
+    /// Defines a zone without daylight saving time.
+    pub(super) fn add_fixed(&mut self, id: &str, offset_s: i64) {
+        self.add(vec![
+            Line::new("TZID", escape(id)),
+            Line::new("BEGIN", "STANDARD"),
+            Line::new("DTSTART", "16010101T000000"),
+            Line::new("TZOFFSETFROM", offset_text(offset_s)),
+            Line::new("TZOFFSETTO", offset_text(offset_s)),
+            Line::new("END", "STANDARD"),
+        ]);
+    }
+
+    /// Takes the definition of `id` from `other`, if it has one.
+    pub(super) fn share(&mut self, other: &Self, id: &str) {
+        self.defined.extend(other.defined.get(id).map(|zone| (id.to_owned(), Arc::clone(zone))));
+    }
+
+    /// Whether times in this zone can be converted.
+    pub(super) fn knows(&self, id: &str) -> bool {
+        self.offset_s(&Moment::zoned(DateTime::constant(2000, 1, 1, 0, 0, 0, 0), id)).is_some()
     }
 
     pub(super) fn stored(&self, id: &str) -> Option<&str> {
@@ -96,12 +149,7 @@ impl Zones {
     /// The local time in `zone` at the time `utc`.
     pub(super) fn local(&self, utc: DateTime, zone: &str) -> Option<DateTime> {
         let shifted = |local| {
-            let offset = self.offset_s(&Moment {
-                local,
-                later: SignedDuration::ZERO,
-                zone: Some(zone),
-                is_date: false,
-            })?;
+            let offset = self.offset_s(&Moment::zoned(local, zone))?;
             utc.checked_add(SignedDuration::from_secs(offset)).ok()
         };
         // The first estimate can be on the wrong side of a transition.
@@ -146,8 +194,7 @@ fn last_onset(lines: &[Line], time: DateTime) -> Option<DateTime> {
     let start = civil(&find(lines, "DTSTART")?.value)?;
     let rule =
         find(lines, "RRULE").map(|line| line.value.trim().to_uppercase()).unwrap_or_default();
-    let part =
-        |name: &str| rule.split(';').find_map(|part| part.strip_prefix(name)?.strip_prefix('='));
+    let part = |name: &str| rule_part(&rule, name);
     let until = part("UNTIL")
         .and_then(civil)
         .and_then(|it| it.tomorrow().ok())
@@ -159,8 +206,7 @@ fn last_onset(lines: &[Line], time: DateTime) -> Option<DateTime> {
             return Date::new(year, month, first_day.unwrap_or(start.day())).ok();
         };
         let (nth, name) = by_day.split_at_checked(by_day.len().checked_sub(2)?)?;
-        let weekday =
-            ["MO", "TU", "WE", "TH", "FR", "SA", "SU"].iter().position(|day| *day == name)?;
+        let weekday = WEEKDAYS.iter().position(|day| *day == name)?;
         let weekday = Weekday::from_monday_zero_offset(weekday as i8).ok()?;
         let first = Date::new(year, month, first_day.unwrap_or(1)).ok()?;
         match part("BYSETPOS").unwrap_or(nth).parse() {

@@ -24,6 +24,10 @@ pub(crate) struct Lines {
     guessed: Option<&'static Encoding>,
     /// Warnings since the caller last took them.
     pub(crate) losses: Vec<LossKind>,
+    /// Counts joined components and `X-CUSTOM` labels, which earlier releases misread.
+    pub(crate) repairs: usize,
+    /// Whether to misread them in the same way.
+    is_legacy: bool,
 }
 
 impl Lines {
@@ -34,7 +38,15 @@ impl Lines {
             file.stream()?.take(2 * FILE_BYTES_MAX).read_to_end(&mut bytes)?;
         }
         let guessed = std::str::from_utf8(&bytes).err().and_then(|_| guess_non_latin(&bytes));
-        Ok(Self { bytes, at: 0, stated: file.encoding, guessed, losses: Vec::new() })
+        Ok(Self {
+            bytes,
+            at: 0,
+            stated: file.encoding,
+            guessed,
+            losses: Vec::new(),
+            repairs: 0,
+            is_legacy: false,
+        })
     }
 
     /// The lines between the `BEGIN` that was just read and its `END`.
@@ -61,8 +73,73 @@ impl Lines {
             .any(|line| line.trim_ascii().eq_ignore_ascii_case(wanted.as_bytes()))
     }
 
+    /// The next line whose name has one of these prefixes, without parsing the lines before it.
+    pub(crate) fn next_of(&mut self, prefixes: &[&str]) -> Option<Line> {
+        loop {
+            let raw = self.unfold()?;
+            if prefixes.iter().any(|prefix| starts_with(raw.trim_ascii(), prefix))
+                && let Some(line) = self.parse(&raw)
+            {
+                return Some(line);
+            }
+        }
+    }
+
+    /// The card at `start` as earlier releases read it, and the offset at which they ended it.
+    pub(crate) fn legacy_card(&mut self, start: usize) -> (Option<Vec<Line>>, usize) {
+        let saved = (self.at, std::mem::take(&mut self.losses));
+        (self.at, self.is_legacy) = (start, true);
+        let read = (self.component("VCARD").ok(), self.at);
+        ((self.at, self.losses), self.is_legacy) = (saved, false);
+        read
+    }
+
+    /// Takes the `END:VCARD` of `END:VCARDBEGIN:VCARD`, which results from concatenating files.
+    fn joined_end(&mut self) -> Option<Vec<u8>> {
+        let rest =
+            self.bytes.get(self.at..).filter(|it| !self.is_legacy && starts_with(it, "END:V"))?;
+        let begin = (0..rest.len().min(32)).find(|at| starts_with(&rest[*at..], "BEGIN:V"))?;
+        let end = rest[..begin].iter().take_while(|byte| byte.is_ascii_graphic()).count();
+        let gap = &rest[end..begin];
+        if gap.iter().any(u8::is_ascii_graphic) || matches!(gap.last(), Some(b'\r' | b'\n')) {
+            return None;
+        }
+        self.at += begin;
+        self.repairs += 1;
+        Some(rest[..end].to_vec())
+    }
+
+    /// Removes Android's `;X-CUSTOM(CHARSET=UTF-8,ENCODING=QUOTED-PRINTABLE,=42=6F)` from the part
+    /// of a line before the colon, and returns its label.
+    fn take_custom_label(&mut self, head: &mut String) -> Option<String> {
+        let close = head.rfind(')').filter(|_| !self.is_legacy)?;
+        let open = head[..close].to_ascii_uppercase().find("X-CUSTOM(")?;
+        let start = head[..open].rfind([';', ','])?;
+        let (mut rest, mut charset, mut is_encoded) =
+            (&head[open + "X-CUSTOM(".len()..close], None, false);
+        while let Some((option, after)) = rest.split_once([',', ';']) {
+            match option.trim().to_ascii_uppercase().split_once('=') {
+                Some(("CHARSET", name)) => charset = Encoding::for_label(name.as_bytes()),
+                Some(("ENCODING", name)) => is_encoded = name == "QUOTED-PRINTABLE",
+                _ => break,
+            }
+            rest = after;
+        }
+        let label = if is_encoded {
+            self.text(&unquote(rest.as_bytes())?, charset)?
+        } else {
+            rest.to_owned()
+        };
+        head.replace_range(start..=close, "");
+        self.repairs += 1;
+        Some(label).filter(|label| !label.trim().is_empty())
+    }
+
     /// Joins continuation lines. This works on bytes, because a fold can split a character.
     fn unfold(&mut self) -> Option<Vec<u8>> {
+        if let Some(end) = self.joined_end() {
+            return Some(end);
+        }
         let is_break = |byte: &u8| matches!(byte, b'\r' | b'\n');
         let (mut line, mut is_quoted) = (Vec::new(), None);
         while self.at < self.bytes.len() {
@@ -118,8 +195,10 @@ impl Lines {
             is_quoted ^= *byte == b'"';
             *byte == b':' && !is_quoted
         })?;
-        let head = self.text(raw[..colon].trim_ascii(), None)?;
+        let mut head = self.text(raw[..colon].trim_ascii(), None)?;
+        let label = self.take_custom_label(&mut head);
         let mut line = Line::parse(&format!("{}:", with_parameter_names(&head)))?;
+        line.label = label.or_else(|| custom_type(&line));
         for (_, values) in line
             .parameters
             .iter_mut()
@@ -130,18 +209,7 @@ impl Lines {
         let charset =
             line.parameter("CHARSET").and_then(|label| Encoding::for_label(label.as_bytes()));
         let value = match line.parameter("ENCODING") {
-            Some("QUOTED-PRINTABLE") => {
-                // The decoder drops bytes outside ASCII, which some phones leave unencoded.
-                let encode = |byte: &u8| {
-                    if byte.is_ascii() {
-                        char::from(*byte).to_string()
-                    } else {
-                        format!("={byte:02X}")
-                    }
-                };
-                let ascii: String = raw[colon + 1..].iter().map(encode).collect();
-                self.text(&quoted_printable::decode(ascii, ParseMode::Robust).ok()?, charset)?
-            }
+            Some("QUOTED-PRINTABLE") => self.text(&unquote(&raw[colon + 1..])?, charset)?,
             _ => self.text(&raw[colon + 1..], charset)?,
         };
         line.value = match line.name.as_str() {
@@ -173,6 +241,30 @@ impl Iterator for Lines {
             }
         }
     }
+}
+
+fn starts_with(bytes: &[u8], prefix: &str) -> bool {
+    bytes.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix.as_bytes()))
+}
+
+/// The label in `TEL;X-Boat` or `TEL;TYPE=X-Boat`, Android's notation for a plain word.
+fn custom_type(line: &Line) -> Option<String> {
+    let is_entry = line.group.is_none() && ["TEL", "EMAIL", "ADR", "URL"].contains(&&*line.name);
+    let is_neutral =
+        |kind: &str| ["PREF", "INTERNET"].iter().any(|it| kind.eq_ignore_ascii_case(it));
+    let mut types = line.values("TYPE").filter(|kind| !is_neutral(kind));
+    let only = types.next().filter(|_| is_entry && types.next().is_none())?;
+    let label = only.strip_prefix(['X', 'x'])?.strip_prefix('-')?;
+    (!label.is_empty() && !is_neutral(label)).then(|| label.to_owned())
+}
+
+/// Decodes quoted-printable text.
+fn unquote(bytes: &[u8]) -> Option<Vec<u8>> {
+    // The decoder drops bytes outside ASCII, which some phones leave unencoded.
+    let encode = |byte: &u8| {
+        if byte.is_ascii() { char::from(*byte).to_string() } else { format!("={byte:02X}") }
+    };
+    quoted_printable::decode(bytes.iter().map(encode).collect::<String>(), ParseMode::Robust).ok()
 }
 
 fn is_quoted_printable(line: &[u8]) -> bool {

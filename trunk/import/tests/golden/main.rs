@@ -3,6 +3,8 @@
 #![expect(clippy::unwrap_used, reason = "the whole file is a test")]
 
 mod archives;
+mod contacts;
+mod events;
 mod exports;
 mod formats;
 mod notes;

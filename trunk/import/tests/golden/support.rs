@@ -1,8 +1,8 @@
 //! Runs an import and collects what tests assert on.
 
 use rhizome_import::{
-    Action, ContentHash, Earlier, Field, Import, ImportedItem, Importer, Known, MemorySource,
-    Options, Plan, Source, ZipSource,
+    Action, ContentHash, Earlier, Field, Fields, Import, ImportedItem, Importer, Known,
+    MemorySource, Options, Plan, Revision, Source, ZipSource,
 };
 use serde_json::Value;
 
@@ -42,13 +42,22 @@ impl Run {
 
     /// The counts of new, updated and unchanged items when `source` is imported after this run.
     pub fn then(&self, source: &dyn Source, importer: Importer) -> [u64; 3] {
+        let totals = self.next(source, importer).plan.totals;
+        [totals.new, totals.update, totals.same]
+    }
+
+    /// Imports `source` after this run.
+    pub fn next(&self, source: &dyn Source, importer: Importer) -> Self {
         let items = self
             .items
             .iter()
             .map(|it| (it.provenance.original_id.clone(), known(it.provenance.content_hash)));
-        let earlier = Earlier { items: items.collect(), ..Earlier::default() };
-        let totals = Self::with(source, importer, Options::default(), &earlier).plan.totals;
-        [totals.new, totals.update, totals.same]
+        let events = self.items.iter().filter(|it| it.provenance.importer == Importer::Calendar);
+        let events =
+            events.map(|it| (it.provenance.original_id.clone(), Revision::of_event(&it.fields)));
+        let earlier =
+            Earlier { items: items.collect(), events: events.collect(), ..Earlier::default() };
+        Self::with(source, importer, Options::default(), &earlier)
     }
 
     /// The field `name` of each document.
@@ -88,6 +97,23 @@ pub fn known(content_hash: ContentHash) -> Known {
         attachments: 0,
         outdated: Vec::new(),
     }
+}
+
+/// `fields` with the members of `changes`, in which null removes a field.
+pub fn edited(fields: &Fields, changes: &Value) -> Fields {
+    fn field(value: &Value) -> Field {
+        match (value, value["$time"].as_i64()) {
+            (_, Some(micros)) => Field::TimestampMicros(micros),
+            (Value::Object(_), _) => Field::Map(edited(&Fields::new(), value)),
+            (Value::Array(items), _) => Field::List(items.iter().map(field).collect()),
+            (Value::Bool(flag), _) => Field::Bool(*flag),
+            _ => value.as_str().map_or(Field::Null, Field::text),
+        }
+    }
+    let changes = changes.as_object().unwrap().iter().map(|(name, it)| (name.clone(), field(it)));
+    let mut fields: Fields = fields.clone().into_iter().chain(changes).collect();
+    fields.retain(|_, value| *value != Field::Null);
+    fields
 }
 
 pub fn file(name: &str, content: impl Into<Vec<u8>>) -> MemorySource {

@@ -1,0 +1,119 @@
+//! Decides which of two copies of an event or contact is the one to keep.
+
+use crate::contacts::UNIQUE_ID_BYTES_MIN;
+use crate::field::{ContentHash, Field, Fields};
+use crate::item::SkipReason;
+
+/// Fields that a partial copy of an event lacks.
+const DETAILS: [&str; 8] =
+    ["title", "start", "end", "description", "location", "recurrence", "organizers", "attendees"];
+
+/// The bits of `title` and `start`.
+const ESSENTIAL: u8 = 0b11;
+
+/// How recent and how complete a copy of an item is. Times are microseconds since 1970.
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
+pub struct Revision {
+    /// An event's UID, if it is long enough to be unique.
+    pub(crate) uid: Option<String>,
+    /// Its `RECURRENCE-ID`, independent of the notation.
+    pub(crate) occurrence: Option<i64>,
+    pub(crate) calendar: Option<String>,
+    /// Set if the file states `calendar`: the content hash without that field.
+    pub(crate) unnamed_hash: Option<ContentHash>,
+    /// The `METHOD` of a scheduling message.
+    pub(crate) method: Option<String>,
+    pub(crate) sequence: Option<i64>,
+    pub(crate) modified: Option<i64>,
+    pub(crate) stamped: Option<i64>,
+    /// One bit for each of [`DETAILS`].
+    pub(crate) details: u8,
+    pub(crate) attendees: usize,
+}
+
+impl Revision {
+    /// The revision of an event's document.
+    #[must_use]
+    pub fn of_event(fields: &Fields) -> Self {
+        let text = |name: &str| fields.get(name).and_then(Field::as_text);
+        let time = |name: &str| match fields.get(name) {
+            Some(Field::TimestampMicros(micros)) => Some(*micros),
+            _ => None,
+        };
+        let sequence =
+            |line: &str| line.strip_prefix("SEQUENCE")?.rsplit(':').next()?.trim().parse().ok();
+        let bit = |(at, name): (usize, &str)| u8::from(fields.contains_key(name)) << at;
+        Self {
+            uid: text("uid").filter(|uid| uid.len() >= UNIQUE_ID_BYTES_MIN).map(str::to_owned),
+            occurrence: time("recurrenceId"),
+            calendar: text("calendar").map(str::to_owned),
+            sequence: text("icalendar").and_then(|lines| lines.lines().find_map(sequence)),
+            modified: time("modifiedAt"),
+            stamped: time("stampedAt"),
+            details: DETAILS.into_iter().enumerate().map(bit).sum(),
+            attendees: fields.get("attendees").map_or(0, |list| list.items().len()),
+            ..Self::default()
+        }
+    }
+
+    /// Identifies an event, or one occurrence of it.
+    pub(crate) fn key(&self) -> Option<(&str, Option<i64>)> {
+        Some((self.uid.as_deref()?, self.occurrence))
+    }
+
+    /// Whether this is a message about an event, such as a reply, and not the event (RFC 5546).
+    pub(crate) fn is_response(&self) -> bool {
+        let method = self.method.as_deref().unwrap_or_default();
+        ["REPLY", "COUNTER", "DECLINECOUNTER", "REFRESH", "ADD"].contains(&method)
+    }
+
+    /// Whether `SEQUENCE`, or else the edit time, shows that this copy is the newer one.
+    pub(crate) fn is_newer(&self, other: &Self) -> bool {
+        match (self.sequence.zip(other.sequence), self.modified.zip(other.modified)) {
+            (Some((own, other)), _) if own != other => own > other,
+            (_, Some((own, other))) if own != other => own > other,
+            _ => self.sequence.unwrap_or(0) > other.sequence.unwrap_or(0),
+        }
+    }
+
+    /// Why this copy must not replace `other`, if it must not.
+    pub(crate) fn objection(&self, other: &Self) -> Option<SkipReason> {
+        if self.is_response() {
+            return Some(SkipReason::Partial);
+        }
+        if other.is_response() {
+            return None;
+        }
+        if other.is_newer(self) {
+            return Some(SkipReason::Older);
+        }
+        if self.is_part_of(other) {
+            return Some(SkipReason::Partial);
+        }
+        // A stored reply has one attendee, and a later stamp than the event that it answers.
+        let has_more = self.attendees > 1 || self.details & !other.details != 0;
+        let completes =
+            other.attendees == 1 && other.modified.is_none() && has_more || other.is_part_of(self);
+        let is_older = is_before(self.stamped, other.stamped) && !self.is_newer(other);
+        (is_older && !completes).then_some(SkipReason::Older)
+    }
+
+    /// Whether this copy lacks details of `other`, with no sign that an edit removed them.
+    fn is_part_of(&self, other: &Self) -> bool {
+        let missing = other.details & !self.details;
+        if self.method.as_deref() == Some("CANCEL") {
+            return missing != 0;
+        }
+        if missing & ESSENTIAL != 0 {
+            return !is_before(other.modified, self.modified);
+        }
+        // Feeds state no revision, so a later download may drop a single detail.
+        let tolerated = u32::from(is_before(other.stamped, self.stamped));
+        let adds = self.details & !other.details != 0;
+        missing.count_ones() > tolerated && !adds && !self.is_newer(other)
+    }
+}
+
+fn is_before(one: Option<i64>, other: Option<i64>) -> bool {
+    one.zip(other).is_some_and(|(one, other)| one < other)
+}
