@@ -32,6 +32,7 @@ pub mod http;
 mod methods;
 mod mixed;
 mod recording;
+mod reimport;
 #[rustfmt::skip]
 #[path = "../../../spec/compat/d6b3d5f5/rust_api.rs"]
 mod rust_api_d6b3d5f5;

@@ -15,12 +15,12 @@ import household
 from pods import Pod, Pods, add_host, command_tree, link, pack, settle, wait_for
 
 
-def finish(out, pods, device, **expected):
+def finish(out, pods, device, also=(), **expected):
     """Saves the export of `device`, the expected values and all folders."""
     (out / f"export-{device.name}.jsonl").write_text(device.export(), "utf-8")
     (out / "expected.json").write_text(json.dumps(expected, indent=1) + "\n")
     pods.stop()
-    pack(out, *pods.all)
+    pack(out, *pods.all, also=also)
 
 
 def pruned(out, pods):
@@ -89,10 +89,34 @@ def imports(out, pods):
     (out / "export-undone.jsonl").write_text(laptop.export(), "utf-8")
 
 
+def misread(out, pods):
+    """Sources that 30379e53 reads incorrectly, each in its own collection, and edits of some."""
+    laptop, folder = pods.init("laptop", "Test"), pods.root / "sources"
+    cases = Path(__file__).resolve().parents[4] / "trunk/import/tests/spec/cases"
+    folder.mkdir()
+    for name in ("takeout-contacts", "joined-cards.vcf", "android-label.vcf", "calendar-zone.ics", "two-calendars"):
+        (shutil.copy if "." in name else shutil.copytree)(cases / name, folder / name)
+    (folder / "invites").mkdir()
+    for invite in cases.glob("invite-*.ics"):
+        shutil.copy(invite, folder / "invites")
+    (folder / "rows.jsonl").write_text('["Kim",12]\n["Lee",12]\n')
+    (folder / "form.json").write_text('[{"title":"Address","type":"string","children":[{"title":"Street"}]}]')
+    sources = {path.stem: path.name for path in sorted(folder.iterdir())}
+    for collection, name in sources.items():
+        laptop.run("import", "auto", folder / name, "--collection", collection)
+    for collection, name, count in (("one-edit", "takeout-contacts", 1), ("two-edits", "takeout-contacts", 2),
+                                    ("edited-label", "android-label.vcf", 1)):
+        laptop.run("import", "auto", folder / name, "--collection", collection)
+        lines = laptop.run("data", "export", collection).stdout.splitlines()
+        for document in [json.loads(line) for line in lines if "Kim" in line][-count:]:
+            laptop.ask("data.set", path=document["path"], fields={**document["fields"], "note": "mine"})
+    finish(out, pods, laptop, also=[folder], sources=sources)
+
+
 def main(out):
     out.mkdir(exist_ok=True)
     recorders = {"household": household.record, "pruned": pruned, "voters": voters, "apps": apps, "import": imports,
-                 "features": features.record, "handles": hosted.on_disk, "bucket": hosted.in_bucket}
+                 "features": features.record, "handles": hosted.on_disk, "bucket": hosted.in_bucket, "misread": misread}
     for name, record in recorders.items():
         if not (out / name).exists():
             with Pods() as pods:

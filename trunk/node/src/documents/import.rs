@@ -13,6 +13,7 @@ mod mend;
 mod options;
 mod scope;
 mod source;
+mod surplus;
 mod undo;
 pub mod value;
 
@@ -111,6 +112,8 @@ pub async fn list(caller: &Caller) -> Result<ListAnswer, ApiError> {
 struct Job {
     identity: Arc<Identity>,
     kind: ImportKind,
+    /// Whether `kind` comes from format detection.
+    is_detected: bool,
     path: PathBuf,
     collection: Option<String>,
     options: Options,
@@ -136,7 +139,8 @@ impl Job {
         }
         let runtime = tokio::runtime::Handle::current();
         let options = options::convert(request.options)?;
-        Ok(Self { identity, kind, path, collection, options, runtime })
+        let is_detected = kind == ImportKind::Auto;
+        Ok(Self { identity, kind, is_detected, path, collection, options, runtime })
     }
 
     /// Opens the source, and replaces the kind `auto` with the detected one.
@@ -211,6 +215,8 @@ impl Job {
         let (scope, ledger) = scope::find(self, &survey)?;
         let plan = self.decide(survey, &scope, &ledger)?;
         let totals = plan.totals;
+        let mut losses = losses(plan.table_losses.iter().chain(&plan.losses), plan.losses_left_out);
+        losses.splice(..0, surplus::warning(surplus::find(self, &*source, &plan, &ledger)?.len()));
         Ok(PlanAnswer {
             kind: self.kind,
             path: self.path.display().to_string(),
@@ -221,7 +227,7 @@ impl Job {
             attachments: totals.attachments,
             bytes: totals.bytes + totals.attachment_bytes,
             sample: self.sample(&mut import, &plan),
-            losses: losses(plan.table_losses.iter().chain(&plan.losses), plan.losses_left_out),
+            losses,
             failed: plan.items.iter().filter_map(failure_of).take(LISTED_MAX).collect(),
             skipped: plan.items.iter().filter_map(skipped_of).take(LISTED_MAX).collect(),
             unlisted: unlisted(totals.skip, totals.fail),
@@ -320,8 +326,8 @@ fn unlisted(skipped: u64, failed: u64) -> Option<Unlisted> {
 fn other_kind(import: &mut Import<'_>, plan: &Plan) -> Option<ImportKind> {
     let Totals { new, update, same, .. } = plan.totals;
     let is_known = |item: &PlannedItem| {
-        use rhizome_import::SkipReason::{Edited, Older, Poorer};
-        matches!(item.action, Action::Skip(Edited | Older | Poorer))
+        use rhizome_import::SkipReason::{Edited, Older, Partial, Poorer};
+        matches!(item.action, Action::Skip(Edited | Older | Partial | Poorer))
     };
     if new + update + same > 0 || plan.items.iter().any(is_known) {
         return None;

@@ -4,7 +4,7 @@ use super::attachments::Attachments;
 use super::ledger::{self, BatchRow, ItemRow, Ledger};
 use super::{
     Job, LISTED_MAX, fields_of, fingerprint, importer, is_contested, losses, mend, other_kind,
-    scope, unlisted, value,
+    scope, surplus, unlisted, value,
 };
 use crate::documents::attachments::Leftovers;
 use data_encoding::HEXLOWER;
@@ -14,7 +14,8 @@ use rhizome_doc::{Batch, Mutation, Op};
 use rhizome_home::clock;
 use rhizome_home::error_chain::error_chain;
 use rhizome_import::{
-    Action, ImportedItem, PlannedItem, Progress, Report, ReportLine, SkipReason, eta_ms,
+    Action, ImportedItem, Plan, PlannedItem, Progress, Report, ReportLine, SkipReason, Source,
+    eta_ms,
 };
 use rhizome_request::DEFAULT_APP;
 use rhizome_schema::{DOCUMENT_BYTES_MAX, DocPath, Fields, Value, json};
@@ -102,6 +103,7 @@ fn write_items(
         }
     }
     super::layout::record(job, &writing.row, &plan)?;
+    let deleted = writing.delete_surplus(&*source, &plan)?;
     writing.finish(total > 0)?;
     let may_be_stale = |it: &PlannedItem| {
         matches!(it.action, Action::Skip(SkipReason::Older | SkipReason::Edited))
@@ -113,7 +115,7 @@ fn write_items(
     // The import itself is done.
     let mended = mended.inspect_err(|error| tracing::warn!(%error, "attachment repair failed"));
     let mended = mended.unwrap_or_default();
-    Ok(ApplyAnswer { mended, ..writing.answer(since) })
+    Ok(ApplyAnswer { mended, ..writing.answer(since, deleted) })
 }
 
 /// Tells now and then how far the look at the source is, and ends it once nobody listens.
@@ -377,6 +379,16 @@ impl Writing<'_> {
         Ok(())
     }
 
+    /// Deletes redundant documents of earlier imports, if all their replacements were written.
+    fn delete_surplus(&self, source: &dyn Source, plan: &Plan) -> Result<usize, ApiError> {
+        let documents = surplus::find(self.job, source, plan, self.ledger)?;
+        if documents.is_empty() || self.report.failed_count > plan.totals.fail {
+            return Ok(0);
+        }
+        self.note_batch()?;
+        surplus::delete(&self.job.identity, &self.row.id, &documents)
+    }
+
     fn note_batch(&self) -> Result<(), ApiError> {
         self.write(vec![Mutation::set(self.row.document()?, self.row.to_fields())])
     }
@@ -394,11 +406,12 @@ impl Writing<'_> {
         self.note_batch()
     }
 
-    fn answer(self, since: Instant) -> ApplyAnswer {
+    fn answer(self, since: Instant, deleted: usize) -> ApplyAnswer {
         let lines = |lines: Vec<ReportLine>| {
             let item = |line: ReportLine| Item { path: line.path, reason: line.reason };
             lines.into_iter().take(LISTED_MAX).map(item).collect()
         };
+        let losses = losses(&self.report.losses, self.report.losses_left_out);
         ApplyAnswer {
             collection: self.collection,
             batch: self.row.id,
@@ -409,7 +422,7 @@ impl Writing<'_> {
             unlisted: unlisted(self.report.skipped_count, self.report.failed_count),
             skipped: lines(self.report.skipped),
             failed: lines(self.report.failed),
-            losses: losses(&self.report.losses, self.report.losses_left_out),
+            losses: surplus::warning(deleted).into_iter().chain(losses).collect(),
             bytes: self.written_bytes,
             took_ms: u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX),
             gone: self.gone,

@@ -7,7 +7,8 @@ use rhizome_api::ApiError;
 use rhizome_api::import::{Batch as ApiBatch, ImportKind};
 use rhizome_home::clock;
 use rhizome_import::{
-    Columns, ContentHash, DocumentId, Earlier, Importer, Known, Provenance, body_hash,
+    Columns, ContentHash, DocumentId, Earlier, Field, Importer, Known, Provenance, Revision,
+    body_hash,
 };
 use rhizome_request::DEFAULT_APP;
 use rhizome_request::walk::Walk;
@@ -129,7 +130,8 @@ impl BatchRow {
     }
 }
 
-fn text<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
+/// The field `name`, if it is text.
+pub fn text<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
     match fields.get(name) {
         Some(Value::Text(text)) => Some(text),
         _ => None,
@@ -247,6 +249,8 @@ struct Entry {
     known: Known,
     /// For [`Earlier::bodies`].
     body: Option<ContentHash>,
+    /// For [`Earlier::events`].
+    event: Option<Box<Revision>>,
     /// That of its batch.
     rank: u64,
     document: DocPath,
@@ -331,7 +335,9 @@ impl Ledger {
         let ItemRow { document, fingerprint, .. } = row;
         let is_usual = document.collection().as_str() == format.collection(&name);
         let body = text(&now, "body").filter(|_| format == Importer::Markdown).map(body_hash);
-        let entry = Entry { name, known, body, rank: batch.rank, document, fingerprint, is_usual };
+        let event = (format == Importer::Calendar).then(|| Box::new(revision(&now)));
+        let entry =
+            Entry { name, known, body, event, rank: batch.rank, document, fingerprint, is_usual };
         if format.is_tabular() {
             self.columns.add(&entry.name, now.keys().map(String::as_str));
         }
@@ -355,8 +361,10 @@ impl Ledger {
         let last = self.known.values().filter_map(|of_item| of_item.iter().rfind(&counts));
         let bodies =
             last.clone().filter_map(|entry| Some((entry.name.clone(), entry.body?))).collect();
+        let event = |entry: &Entry| Some((entry.name.clone(), *entry.event.clone()?));
+        let events = last.clone().filter_map(event).collect();
         let items = last.map(|entry| (entry.name.clone(), entry.known.clone())).collect();
-        Earlier { items, bodies, columns: self.columns.most() }
+        Earlier { items, bodies, events, columns: self.columns.most() }
     }
 
     /// Whether a later import than `batch` wrote a document.
@@ -384,11 +392,27 @@ impl Ledger {
         id: &DocumentId,
         collection: Option<&str>,
     ) -> Result<bool, ApiError> {
-        let mut of_item = self.known.get(id.as_str()).into_iter().flatten();
-        let Some(entry) = of_item.find(|entry| entry.is_in(collection)) else { return Ok(false) };
-        let Some(now) = fields_of(identity, &entry.document)? else { return Ok(false) };
-        Ok(fingerprint(&now) != entry.fingerprint || is_contested(identity, &entry.document)?)
+        let Some((document, written)) = self.written(id, collection) else { return Ok(false) };
+        let Some(now) = fields_of(identity, document)? else { return Ok(false) };
+        Ok(fingerprint(&now) != written || is_contested(identity, document)?)
     }
+
+    /// The path of an imported document, and its fingerprint as imported.
+    pub fn written(&self, id: &DocumentId, collection: Option<&str>) -> Option<(&DocPath, &str)> {
+        let entry = self.known.get(id.as_str())?.iter().find(|entry| entry.is_in(collection))?;
+        Some((&entry.document, &entry.fingerprint))
+    }
+}
+
+/// The revision of a stored event, which depends only on texts, times and the lengths of lists.
+fn revision(fields: &Fields) -> Revision {
+    let field = |value: &Value| match value {
+        Value::Text(text) => Field::text(text),
+        Value::Timestamp(time) => Field::TimestampMicros(time.micros),
+        Value::Array(items) => Field::List(vec![Field::Null; items.len()]),
+        _ => Field::Null,
+    };
+    Revision::of_event(&fields.iter().map(|(name, value)| (name.clone(), field(value))).collect())
 }
 
 /// How new a file is at least that is newer than one which another device imported at `at_ms`, and

@@ -57,7 +57,7 @@ pub fn find(job: &Job, survey: &Survey) -> Result<(String, Ledger), ApiError> {
 }
 
 /// Where an import lay that the source may continue, if it may.
-fn place_of(job: &Job, row: &BatchRow) -> Option<Place> {
+pub fn place_of(job: &Job, row: &BatchRow) -> Option<Place> {
     let other = Path::new(&row.path);
     let is_here = row.is_here(&job.identity);
     if is_here && on_disk(other) == on_disk(&job.path) {
