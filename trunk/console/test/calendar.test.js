@@ -89,6 +89,14 @@ test('an edit changes only what was typed, and checks the times', () => {
   assert.equal(recurrence, 'FREQ=WEEKLY;BYDAY=MO;UNTIL=20270315');
 });
 
+test('a moved series stores the start that its exceptions refer to', () => {
+  const icalendar = 'DTSTART:20270308T090000Z\nEXDATE:20270315T090000Z\nX-A:1\n';
+  assert.equal(
+    edit({ ...WEEKLY, icalendar }, { startTime: '10:30' }).icalendar,
+    'DTSTART;TZID="Europe/Berlin":20270308T103000\nEXDATE:20270315T093000Z\nX-A:1\n',
+  );
+});
+
 test('deleted and edited occurrences follow a series that moves', () => {
   const schedule = calendar.scheduleOf(WEEKLY);
   const series = { ...WEEKLY, ...calendar.withoutOccurrence(schedule, ms('2027-03-29T08:00')) };

@@ -20,6 +20,15 @@ test('a contact edit keeps what the form does not show', () => {
   assert.deepEqual(model.withLabel({ types: ['home', 'pref'] }, 'Work').types, ['work', 'pref']);
 });
 
+test('a group and its members find each other', () => {
+  const choir = { fields: { kind: 'group', members: ['A', 'mailto:lee@example.org'] } };
+  const kim = { fields: { uid: 'urn:uuid:a' } };
+  const lee = { fields: { emails: [{ value: 'lee@example.org' }] } };
+  const all = [choir, kim, lee, { fields: {} }, { ...kim, space: 'family' }];
+  assert.deepEqual(model.relatedContacts(choir, all), [kim, lee]);
+  assert.deepEqual(model.relatedContacts(kim, all), [choir]);
+});
+
 test('only web addresses become links', () => {
   for (const text of ['javascript:f()', ' JavaScript:f()', 'java\nscript:f()', 'data:,a', 'a b']) {
     assert.equal(model.webUrl(text), undefined, text);

@@ -3,7 +3,7 @@
 import { changedFields, textOf, timeOf, timestamp, withoutBlanks } from '../records/fields.ts';
 import type { Fields } from '../types.js';
 import { expand, rulePart, withPart } from './rule.ts';
-import { listedStarts, ruleEnd, scheduleOf, timeFields, uidOf } from './schedule.ts';
+import { listedStarts, repeats, ruleEnd, scheduleOf, timeFields, uidOf } from './schedule.ts';
 import type { EventDocument, Schedule } from './schedule.ts';
 import { DAY_MS, compact, isoDate, isoTime, parseWall } from './time.ts';
 import { startOfDay, withoutProperties } from './time.ts';
@@ -60,9 +60,11 @@ export function eventChanges(base: Fields, form: EventForm, localZone: string): 
   after.rule = form.rule && withEnd(followStart(form.rule, old, form), form, after);
   changes.recurrence = after.rule;
   const excluded = before ? listedStarts(before, 'EXDATE') : [];
-  if (before && excluded.length > 0) {
+  // Very long lines are stored as an attachment, which must not be overwritten.
+  if (before && repeats(after) && typeof (base.icalendar ?? '') === 'string') {
     const lines = excluded.map((at) => exclusion(after, movedStart(at, before, after)));
-    changes.icalendar = lines.join('') + withoutProperties(before.lines, 'EXDATE');
+    const others = withoutProperties(before.lines, 'EXDATE', 'DTSTART', 'DTEND', 'DUE');
+    changes.icalendar = startLine(base, after, form.zone) + lines.join('') + others;
   }
   return changes;
 }
@@ -114,6 +116,15 @@ const notation = ({ allDay, isWall }: Schedule, at: number) =>
 
 const exclusion = (schedule: Schedule, at: number) =>
   `EXDATE${schedule.allDay ? ';VALUE=DATE' : ''}:${notation(schedule, at)}\n`;
+
+/** The start that the exceptions refer to. If it is outdated, an export moves them again. */
+function startLine(base: Fields, schedule: Schedule, zoneName: string) {
+  const { allDay, isWall, zone, start } = schedule;
+  const name = timeFields(base)[0] === 'due' ? 'DUE' : 'DTSTART';
+  return isWall || zone === UTC
+    ? `${name}${allDay ? ';VALUE=DATE' : ''}:${notation(schedule, start)}\n`
+    : `${name};TZID="${zoneName}":${compact(toWall(zone, start))}\n`;
+}
 
 /** Where an occurrence is after its series moved: on the same day if the series still has it. */
 function movedStart(at: number, before: Schedule, after: Schedule) {

@@ -7,20 +7,23 @@ import { useLoad } from '../hooks/load.ts';
 import { usePod } from '../hooks/pod.ts';
 import { attachmentsOf } from '../model/values.js';
 import { textsOf } from '../records/fields.ts';
-import { type Item, refOf } from '../records/items.ts';
+import { type Item, keyOf, link, refOf } from '../records/items.ts';
 import { ConflictNotice, Fact, ItemActions, WebLink } from '../records/parts.tsx';
+import { compareText } from '../records/text.ts';
 import { SharedMark } from '../share/mark.tsx';
 import type { Fields } from '../types.js';
 import { dataUrl } from '../ui/files.js';
 import { href } from '../ui/route.js';
 import { birthdayText, contactForm, contactName, entryText, labelOf } from './contact.ts';
+import { isGroup, relatedContacts } from './contact.ts';
 import { editContact } from './form.tsx';
 
-export function ContactCard({ item }: { item: Item }) {
+export function ContactCard({ item, all }: { item: Item; all: Item[] }) {
   const context = usePod();
   const { fields } = item;
   const [contact, name] = [contactForm(fields), contactName(fields)];
   const edit = () => editContact(context, item);
+  const subtitle = isGroup(fields) ? ['Group'] : [fields.jobTitle, fields.organization];
   useLayoutEffect(() => void scrollTo(0, 0), []);
   return (
     <article class="contact stack">
@@ -28,7 +31,7 @@ export function ContactCard({ item }: { item: Item }) {
         <Portrait item={item} name={name} />
         <div class="grow">
           <h2>{name}</h2>
-          <p class="muted">{[fields.jobTitle, fields.organization].flatMap(textsOf).join(' · ')}</p>
+          <p class="muted">{subtitle.flatMap(textsOf).join(' · ')}</p>
           <SharedMark space={item.place.space} />
         </div>
       </header>
@@ -47,11 +50,25 @@ export function ContactCard({ item }: { item: Item }) {
         ))}
         <Fact label="Nickname">{textsOf(fields.nicknames).join(', ')}</Fact>
         <Fact label="Birthday">{birthdayText(contact.birthday) ?? contact.birthday}</Fact>
+        <Related item={item} all={all} />
         <Fact label="Tags">{contact.tags}</Fact>
         <Fact label="Note">{contact.note}</Fact>
       </dl>
     </article>
   );
+}
+
+function Related({ item, all }: { item: Item; all: Item[] }) {
+  const links = relatedContacts(item, all)
+    .map((other) => ({ other, name: contactName(other.fields) }))
+    .sort((a, b) => compareText(a.name, b.name))
+    .map(({ other, name }) => (
+      <div key={keyOf(other)}>
+        <a href={link('contacts', { id: other.id, space: other.space })}>{name}</a>
+      </div>
+    ));
+  const label = isGroup(item.fields) ? 'Members' : 'Groups';
+  return <Fact label={label}>{links.length > 0 && links}</Fact>;
 }
 
 const facts = (kind: string, entries: Fields[], show: (text: string) => ComponentChildren) =>

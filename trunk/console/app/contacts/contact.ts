@@ -51,7 +51,10 @@ export function contactChanges(base: Fields, form: ContactForm): Fields {
     throw new Error('Write the birthday as 1990-04-23, or as --04-23 without a year.');
   }
   // Address books show the parts of a name, so they must follow it.
-  if ('name' in changes) changes.nameParts = nameParts(form.name, fieldsOf(base.nameParts));
+  if ('name' in changes) {
+    const old = fieldsOf(base.nameParts);
+    changes.nameParts = isGroup(base) ? { family: changes.name } : nameParts(form.name, old);
+  }
   return changes;
 }
 
@@ -72,6 +75,21 @@ function nameParts(name: string, old: Fields): Fields {
 export function contactName(fields: Fields) {
   const { name, company, emails, phones } = contactForm(fields);
   return [name, company, ...[...emails, ...phones].map(entryText)].find(Boolean) ?? 'No name';
+}
+
+export const isGroup = (fields: Fields) => fields.kind === 'group';
+
+/** The members of a group, or the groups of a person. A group names a member by UID or email. */
+export function relatedContacts<T extends { fields: Fields; space?: string }>(own: T, all: T[]) {
+  const plain = (uri: string) => uri.toLowerCase().replace(/^(urn:uuid|mailto):/, '');
+  const keys = ({ fields }: T) =>
+    isGroup(fields)
+      ? textsOf(fields.members)
+      : textsOf([fields.uid, ...entriesOf(fields.emails).map(entryText)]);
+  const wanted = new Set(keys(own).map(plain));
+  return all
+    .filter(({ fields, space }) => space === own.space && isGroup(fields) !== isGroup(own.fields))
+    .filter((other) => keys(other).some((key) => wanted.has(plain(key))));
 }
 
 /** The texts that the list's filter looks at. Phone numbers also match without punctuation. */

@@ -11,7 +11,7 @@ import { compareText, matches } from '../records/text.ts';
 import { SharedMark, Warnings } from '../share/mark.tsx';
 import { href } from '../ui/route.js';
 import { ContactCard, Initials } from './card.tsx';
-import { contactName, searchTexts } from './contact.ts';
+import { contactName, isGroup, searchTexts } from './contact.ts';
 import { editContact } from './form.tsx';
 import './contacts.css';
 
@@ -43,7 +43,7 @@ export function Contacts() {
           All contacts
         </a>
         {chosen ? (
-          <ContactCard key={keyOf(chosen)} item={chosen} />
+          <ContactCard key={keyOf(chosen)} item={chosen} all={state.value?.items ?? []} />
         ) : (
           <Empty icon="contacts" title={isOpen ? 'Contact not found' : 'No contact selected'} />
         )}
@@ -79,7 +79,9 @@ function List({ items, query, chosen }: { items: Item[]; query: string; chosen?:
       <Initials name={name} />
       <span class="grow">
         <strong class="clip">{name}</strong>
-        <small class="clip">{textsOf(item.fields.organization)[0]}</small>
+        <small class="clip">
+          {isGroup(item.fields) ? 'Group' : textsOf(item.fields.organization)[0]}
+        </small>
         <SharedMark space={item.place.space} />
       </span>
     </a>
