@@ -1,4 +1,5 @@
-//! Browser bookmarks in the Netscape HTML format, which all browsers import and export.
+//! Browser bookmarks in the Netscape HTML format, which all browsers import and export, and
+//! the HTML reading lists of Pocket and Instapaper.
 
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -42,11 +43,36 @@ pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
     let mut losses: Vec<_> = decoded.loss.into_iter().collect();
     let bookmarks = parse(&decoded.text, &mut losses)?;
     let bytes = decoded.text.len() / bookmarks.len().max(1);
+    let mut sections = sections(&decoded.text).into_iter();
     Ok(Box::new(bookmarks.into_iter().map(move |bookmark| {
         let mut draft = document(&path, &bookmark);
+        if let Some(section) = sections.next().filter(|it| !it.is_empty()) {
+            draft.set("folder", Field::List(vec![Field::text(&*section)]));
+        }
         draft.losses.append(&mut losses);
         Record::new(bytes, |_| Ok(draft))
     })))
+}
+
+/// The heading above each link of a reading list; nothing for the Netscape format. It is not part
+/// of the id, because links move from "Unread" to "Archive".
+fn sections(text: &str) -> Vec<Rc<str>> {
+    let (mut found, mut heading, mut tokens) =
+        (Vec::new(), Rc::<str>::from(""), html::tokens(text).peekable());
+    while let Some(token) = tokens.next() {
+        let Token::Start(tag) = token else { continue };
+        match tag.name.as_str() {
+            "dl" | "dt" | "dd" => return Vec::new(),
+            "h1" => {
+                if let Some(Token::Text(text)) = tokens.next_if(|it| matches!(it, Token::Text(_))) {
+                    heading = cut(text.trim(), 1_000).into();
+                }
+            }
+            "a" if !tag.attribute("href").is_empty() => found.push(heading.clone()),
+            _ => {}
+        }
+    }
+    found
 }
 
 fn parse(text: &str, losses: &mut Vec<LossKind>) -> Result<Vec<Bookmark>, ItemError> {
@@ -136,10 +162,11 @@ fn document(path: &str, bookmark: &Bookmark) -> Draft {
         Ok(number) => from_epoch(number).map(|micros| micros - micros % 1_000_000),
         Err(_) => draft.date(Some(link.attribute(name))),
     };
-    let (created, modified) = (time("add_date"), time("last_modified"));
+    let (created, modified) =
+        (time("add_date").or_else(|| time("time_added")), time("last_modified"));
     draft.times(created, modified);
     let others = link.attributes.iter().filter(|(name, _)| {
-        !["href", "tags", "add_date", "last_modified"].contains(&name.as_str())
+        !["href", "tags", "add_date", "time_added", "last_modified"].contains(&name.as_str())
     });
     let others: Fields =
         others.map(|(name, value)| (field_name(name), Field::text(value))).collect();

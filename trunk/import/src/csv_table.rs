@@ -6,6 +6,8 @@
 mod columns;
 mod dialect;
 mod released;
+mod sheet;
+mod workbook;
 mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +29,9 @@ use crate::text::decode_owned;
 
 use columns::{Profile, Typed};
 use dialect::{Dialect, is_blank};
+use sheet::{CellTypes, LINE_BREAK};
+pub use workbook::split_sheet;
+pub(crate) use workbook::{Workbook, has_workbook_name, tables};
 pub use write::TableWriter;
 use write::unescape_formula;
 
@@ -77,16 +82,29 @@ pub(crate) struct Table {
     reader: Rows,
     /// `None` for a column with neither a name nor values.
     columns: Vec<Option<Typed>>,
+    /// Only sheets have typed cells.
+    cell_types: Option<CellTypes>,
     rows: Vec<Row>,
     losses: Vec<LossKind>,
 }
 
 /// Reads the table at `path`.
-pub(crate) fn load(origin: &Origin<'_>, path: &str) -> Result<Table, ItemError> {
+pub(crate) fn load(origin: &mut Origin<'_>, path: &str) -> Result<Table, ItemError> {
     let mut losses = Vec::new();
-    let (mut text, former) = read_text(origin, path, &mut losses)?;
-    let dialect = Dialect::detect(&text, &extension(path), origin.options, &mut losses);
-    if let Some(unpadded) = dialect.unpad(&text) {
+    let mut options = origin.options.clone();
+    let sheet = split_sheet(path).filter(|_| !origin.library.entries.contains_key(path));
+    let ((mut text, former), cell_types) = match sheet {
+        Some(sheet) => {
+            options.separator = Some(',');
+            let (text, types) = workbook::read(origin, sheet, &mut losses)?;
+            ((text, BTreeMap::new()), Some(types))
+        }
+        None => (read_text(origin, path, &mut losses)?, None),
+    };
+    let dialect = Dialect::detect(&text, &extension(path), &options, &mut losses);
+    if sheet.is_none()
+        && let Some(unpadded) = dialect.unpad(&text)
+    {
         text = unpadded;
     }
     if widest_row(&text.as_bytes()[dialect.start..], dialect.delimiter) > CELLS_READ_MAX {
@@ -101,6 +119,7 @@ pub(crate) fn load(origin: &Origin<'_>, path: &str) -> Result<Table, ItemError> 
         collection: collection(path),
         reader,
         columns: Vec::new(),
+        cell_types,
         rows: Vec::new(),
         losses,
     };
@@ -201,7 +220,10 @@ fn is_open(last: &[u8], delimiter: u8) -> bool {
 
 /// The collection that the table at `path` becomes.
 pub(crate) fn collection(path: &str) -> String {
-    collection_name(stem(path))
+    match split_sheet(path) {
+        Some((file, sheet)) => collection_name(&workbook::table_name(file, sheet)),
+        None => collection_name(stem(path)),
+    }
 }
 
 impl Table {
@@ -231,7 +253,7 @@ impl Table {
         let stated_id =
             options.id_column.as_ref().map(|name| position(&names, name)).transpose()?;
         let mut ids = Ids::new(&self.path, stated_id.or_else(|| id_column(&names)));
-        let mut profiles = profiles(&names, options)?;
+        let mut profiles = profiles(&names, options, self.cell_types.is_some())?;
         while reader.read_record(&mut record)? {
             if is_blank(&record) {
                 continue;
@@ -309,7 +331,12 @@ impl Table {
         for (index, cell) in record.iter().enumerate() {
             let (name, field) = match self.columns.get(index) {
                 Some(Some(typed)) => {
-                    (typed.column.name.clone(), typed.value(cell, line, &mut draft.losses))
+                    let own = self.cell_types.as_ref().and_then(|types| types.get(line, index));
+                    let field = match own {
+                        Some(own) => typed.sheet_value(cell, own, line, &mut draft.losses),
+                        None => typed.value(cell, line, &mut draft.losses),
+                    };
+                    (typed.column.name.clone(), field)
                 }
                 Some(None) => continue,
                 None if cell.is_empty() => continue,
@@ -353,6 +380,7 @@ fn reader<T: io::Read>(text: T, delimiter: u8) -> Reader<T> {
 fn header<'a>(cells: impl Iterator<Item = &'a str>, losses: &mut Vec<LossKind>) -> Vec<String> {
     let (mut names, mut taken) = (Vec::new(), BTreeSet::<String>::new());
     for (index, cell) in cells.enumerate() {
+        let cell = cell.replace(LINE_BREAK, " ");
         let plain = cell.trim();
         let wanted =
             if plain.is_empty() { format!("column {}", index + 1) } else { field_name(plain) };
@@ -381,9 +409,13 @@ fn id_column(names: &[String]) -> Option<usize> {
     ID_COLUMNS.iter().find_map(|id| names.iter().position(|name| name.eq_ignore_ascii_case(id)))
 }
 
-fn profiles(names: &[String], options: &Options) -> Result<Vec<Profile>, ItemError> {
+fn profiles(
+    names: &[String],
+    options: &Options,
+    is_sheet: bool,
+) -> Result<Vec<Profile>, ItemError> {
     let mut profiles: Vec<_> =
-        names.iter().map(|name| Profile::new(name, options.date_order)).collect();
+        names.iter().map(|name| Profile::new(name, options.date_order, is_sheet)).collect();
     for (name, stated) in &options.column_types {
         profiles[position(names, name)?].stated = Some(*stated);
     }

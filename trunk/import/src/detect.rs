@@ -9,7 +9,7 @@ use crate::library::Library;
 use crate::path::{extension, file_name, folder, hidden_part};
 use crate::records::Input;
 use crate::source::{Source, SourceError};
-use crate::{csv_table, markdown, notion, twitter};
+use crate::{csv_table, google_keep, markdown, notion, roam, twitter};
 
 /// Extensions of archives, which are not opened from inside a source.
 pub(crate) const ARCHIVES: [&str; 7] = ["zip", "tgz", "gz", "tar", "7z", "rar", "textpack"];
@@ -55,7 +55,10 @@ pub(crate) fn detect_in(source: &dyn Source, library: &Library) -> Option<Import
         )
     };
     let has_text = || paths().any(|path| extension(path) == "txt");
-    counts.keys().copied().max_by_key(rank).or_else(|| has_text().then_some(Importer::Markdown))
+    let has_workbook = || paths().any(|path| csv_table::has_workbook_name(path));
+    let best = counts.keys().copied().max_by_key(rank);
+    best.or_else(|| has_text().then_some(Importer::Markdown))
+        .or_else(|| has_workbook().then_some(Importer::Csv))
 }
 
 /// The files that `importer` reads, each with its format. A source's only file is read whatever
@@ -68,6 +71,7 @@ pub(crate) fn candidates(
     let format = |path: &str| {
         let extensions: &[&str] = match importer {
             Importer::Markdown => &markdown::EXTENSIONS,
+            Importer::Csv if csv_table::has_workbook_name(path) => return Some(importer),
             Importer::Csv => &csv_table::EXTENSIONS,
             Importer::Keep | Importer::Roam => &["json"],
             Importer::Json => &["json", "jsonl", "ndjson"],
@@ -113,9 +117,12 @@ pub(crate) fn format_of(source: &dyn Source, path: &str) -> Option<Importer> {
         "mbox" | "mbx" | "eml" => Importer::Mbox,
         "jsonl" | "ndjson" => Importer::Json,
         "js" if twitter::is_posts_file(path) => Importer::Twitter,
-        "json" if file_name(path).eq_ignore_ascii_case("outbox.json") => Importer::Mastodon,
-        "json" => json_format(&head(source, path)?),
+        "json" => json_format(path, &head(source, path)?),
         "" | "txt" | "html" | "htm" | "xml" => return text_format(&head(source, path)?),
+        // Thunderbird names a mailbox after its folder, which may contain a dot.
+        _ if folder(path).ends_with(".sbd") || source.reader(&format!("{path}.msf")).is_ok() => {
+            return text_format(&head(source, path)?);
+        }
         _ => return None,
     })
 }
@@ -126,15 +133,13 @@ fn head(source: &dyn Source, path: &str) -> Option<String> {
     Some(String::from_utf8_lossy(&head).trim_start().to_owned())
 }
 
-fn json_format(head: &str) -> Importer {
-    let has = |keys: &[&str]| keys.iter().any(|key| head.contains(&format!("\"{key}\"")));
-    let is_list = head.starts_with('[');
-    if !is_list && has(&["isTrashed", "createdTimestampUsec", "userEditedTimestampUsec"]) {
+fn json_format(path: &str, head: &str) -> Importer {
+    let is_activities = head.contains("\"orderedItems\"") || head.contains("activitystreams");
+    if is_activities && file_name(path).eq_ignore_ascii_case("outbox.json") {
+        Importer::Mastodon
+    } else if google_keep::is_note(head) {
         Importer::Keep
-    } else if is_list
-        && (has(&["edit-time", "create-time"])
-            || has(&["title"]) && has(&["children"]) && has(&["string"]))
-    {
+    } else if roam::is_graph(head) {
         Importer::Roam
     } else {
         Importer::Json
@@ -149,6 +154,10 @@ fn text_format(head: &str) -> Option<Importer> {
         (lower.starts_with("begin:vcalendar"), Importer::Calendar),
         (has_tag("<!doctype netscape-bookmark"), Importer::Bookmarks),
         (has_tag("<dl") && has_tag("<dt") && has_tag(" add_date="), Importer::Bookmarks),
+        (has_tag("<a ") && has_tag(" time_added="), Importer::Bookmarks),
+        (has_tag("<title>pocket export") || has_tag("<title>instapaper"), Importer::Bookmarks),
+        (has_tag("<dl><p>") && has_tag("<dt><a href="), Importer::Bookmarks),
+        (head.starts_with("PK\x03\x04") && head.contains("xl/"), Importer::Csv),
         (has_tag("<en-export"), Importer::Evernote),
         (head.starts_with("From ") && lower.contains("\nfrom:"), Importer::Mbox),
     ];

@@ -1,5 +1,6 @@
 //! Evernote notebooks (ENEX). Each note becomes Markdown in a folder named after its file.
 
+mod links;
 mod xml;
 
 use std::collections::BTreeMap;
@@ -18,6 +19,7 @@ use crate::path::stem;
 use crate::records::{Input, RECORD_BYTES_MAX, Record, Records, until_error};
 use crate::text::{base64, decode_owned};
 use crate::time;
+pub(crate) use links::Titles;
 use xml::Element;
 
 pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
@@ -31,14 +33,14 @@ pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
     }))
 }
 
-fn document(origin: &Origin<'_>, path: &str, raw: Vec<u8>) -> Result<Draft, ItemError> {
+fn document(origin: &mut Origin<'_>, path: &str, raw: Vec<u8>) -> Result<Draft, ItemError> {
     let decoded = decode_owned(raw, origin.encoding)?;
     let note = xml::parse(&decoded.text)?;
     drop(decoded.text);
     if note.get("content").is_some_and(|content| content.len() as u64 > NOTE_BYTES_MAX) {
         return Err(ItemError::invalid(format!("note text is over {} MiB", NOTE_BYTES_MAX >> 20)));
     }
-    let (title, notebook) = (note.get("title").unwrap_or("Untitled"), disk_name(stem(path)));
+    let (title, notebook) = (note.get("title").unwrap_or("Untitled"), notebook(path));
     // ENEX has no note ids. The creation time survives edits and renames.
     let mut draft = Draft::record(
         Importer::Evernote,
@@ -61,9 +63,14 @@ fn document(origin: &Origin<'_>, path: &str, raw: Vec<u8>) -> Result<Draft, Item
     draft.text("path", format!("{notebook}/{}", note_file(title)));
     let resources = resources(origin, &note, &notebook, &mut draft);
     let content = content(&note, &resources, &mut draft);
+    let content = link_notes(origin, &notebook, content, &mut draft);
     let body = html::to_markdown(content, &mut draft.losses);
     draft.text("body", body);
     Ok(draft)
+}
+
+fn notebook(path: &str) -> String {
+    disk_name(stem(path))
 }
 
 fn note_file(title: &str) -> String {
@@ -105,9 +112,9 @@ fn resources(
     shown
 }
 
-/// The note's ENML with resources, note links and tasks resolved.
+/// The note's ENML with resources and tasks resolved.
 fn content(note: &Element, resources: &BTreeMap<String, String>, draft: &mut Draft) -> Vec<Token> {
-    let (mut out, mut unused, mut links) = (Vec::new(), resources.clone(), Vec::new());
+    let (mut out, mut unused) = (Vec::new(), resources.clone());
     let mut groups = tasks(note, draft);
     let mut tokens = html::tokens(note.get("content").unwrap_or_default());
     while let Some(token) = tokens.next() {
@@ -130,16 +137,6 @@ fn content(note: &Element, resources: &BTreeMap<String, String>, draft: &mut Dra
                 draft.losses.push(LossKind::Assumed(message.to_owned()));
                 format!("<pre>{}</pre>", escape(&html::plain_text(html::content(tag, &mut tokens))))
             }
-            // The link holds an id that ENEX omits, but its text is the note's title.
-            "a" if tag.attribute("href").starts_with("evernote:") => {
-                let title = html::plain_text(html::content(tag, &mut tokens));
-                links.push(note_file(&title));
-                format!(
-                    "<a href=\"{}\">{}</a>",
-                    escape(&link_target(&note_file(&title))),
-                    escape(&title)
-                )
-            }
             "div" if style.contains("-en-task-group:true") => {
                 html::content(tag, &mut tokens);
                 let id = style.split("-en-id:").nth(1).and_then(|rest| rest.split(';').next());
@@ -155,7 +152,39 @@ fn content(note: &Element, resources: &BTreeMap<String, String>, draft: &mut Dra
     for rest in groups.values().chain(unused.values()) {
         out.extend(html::tokens(&format!("<div>{rest}</div>")));
     }
-    draft.texts("links", links);
+    out
+}
+
+/// Points links to other notes at their Markdown files, and sets `links`.
+fn link_notes(
+    origin: &mut Origin<'_>,
+    notebook: &str,
+    content: Vec<Token>,
+    draft: &mut Draft,
+) -> Vec<Token> {
+    let (mut out, mut targets, mut tokens) = (Vec::new(), Vec::new(), content.into_iter());
+    while let Some(token) = tokens.next() {
+        match token {
+            Token::Start(mut tag)
+                if tag.name == "a" && links::is_note_link(tag.attribute("href")) =>
+            {
+                let label = html::content(&tag, &mut tokens);
+                let title = html::plain_text(label.clone());
+                let found = links::resolve(origin, notebook, &title, &mut draft.losses);
+                // A web link still works. Otherwise a later import may bring the note.
+                let is_internal = tag.attribute("href").starts_with("evernote:");
+                if let Some(target) = found.or_else(|| is_internal.then(|| note_file(&title))) {
+                    tag.attributes.insert("href".to_owned(), link_target(&target));
+                    targets.push(target);
+                }
+                out.push(Token::Start(tag));
+                out.extend(label);
+                out.push(Token::End("a".to_owned()));
+            }
+            other => out.push(other),
+        }
+    }
+    draft.texts("links", targets);
     out
 }
 

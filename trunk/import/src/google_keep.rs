@@ -9,6 +9,7 @@ use crate::field::{FIELD_DEPTH_MAX, Field, Fields};
 use crate::html;
 use crate::import::{Draft, Origin};
 use crate::item::{ItemError, LossKind};
+use crate::json::{lenient, value_length};
 use crate::library::Reference;
 use crate::media::stated_media_type;
 use crate::names::{cut, field_name};
@@ -33,11 +34,21 @@ const MARKS: [&str; 5] = ["textContent", "listContent", "isTrashed", "isArchived
 const CREATED: &str = "createdTimestampUsec";
 const EDITED: &str = "userEditedTimestampUsec";
 
+/// Whether `head`, which may be only the start of a file, is a Keep note.
+pub(crate) fn is_note(head: &str) -> bool {
+    let has = |names: &[&str]| lenient::keys(head).any(|it| it.1 == 1 && names.contains(&it.0));
+    match value_length(head) {
+        Some(_) => has(&MARKS) && has(&[CREATED, EDITED]),
+        None => has(&["isTrashed", CREATED, EDITED]),
+    }
+}
+
 /// Reads the note at `path`; none if the JSON is something else.
 pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Option<Draft>, ItemError> {
     let bytes = origin.source.read(path, KEEP_BYTES_MAX)?;
     let decoded = decode(&bytes, origin.encoding)?;
-    let value: Value = serde_json::from_str(&decoded.text)?;
+    let mut losses = Vec::from_iter(decoded.loss);
+    let value = lenient::parse(&decoded.text, &mut losses)?;
     let Value::Object(mut json) = value else { return Ok(None) };
     let created = json.get(CREATED).and_then(micros);
     let edited = json.get(EDITED).and_then(micros);
@@ -50,7 +61,7 @@ pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Option<Draft>,
     let original_id = created.map_or_else(|| path.to_owned(), |created| created.to_string());
     let mut draft = Draft::new(NOTES, original_id);
     draft.twin = created.map(|created| format!("{created}/{}", file_name(path)));
-    draft.losses.extend(decoded.loss);
+    draft.losses = losses;
     // Keep writes 0 for a time that it does not know.
     draft.times(created.filter(|time| *time != 0), edited.filter(|time| *time != 0));
     if !json.get("textContentHtml").and_then(Value::as_str).is_some_and(has_formatting) {

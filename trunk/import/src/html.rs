@@ -1,12 +1,16 @@
 //! HTML as tokens, as plain text and as Markdown.
 
 mod markdown;
+mod styles;
+mod tables;
+mod text;
 
 use std::collections::BTreeMap;
 
 use html5gum::{DefaultEmitter, Tokenizer};
 
 pub(crate) use markdown::to_markdown;
+pub(crate) use text::{mail_text, plain_text, post_text};
 
 /// A tag or a run of text. Names are lower case and entities are decoded.
 #[derive(Clone, Debug)]
@@ -24,6 +28,16 @@ pub(crate) struct Tag {
     is_self_closing: bool,
 }
 
+impl Token {
+    /// The name of a tag; empty for text.
+    fn name(&self) -> &str {
+        match self {
+            Self::Start(Tag { name, .. }) | Self::End(name) => name,
+            Self::Text(_) => "",
+        }
+    }
+}
+
 impl Tag {
     /// The value of an attribute; empty if it is missing.
     pub(crate) fn attribute(&self, name: &str) -> &str {
@@ -32,6 +46,13 @@ impl Tag {
 
     pub(crate) fn has_class(&self, class: &str) -> bool {
         self.attribute("class").split(' ').any(|one| one == class)
+    }
+
+    /// The value of an inline CSS property in lower case; empty if it is missing.
+    fn style(&self, property: &str) -> String {
+        let mut rules = self.attribute("style").rsplit(';').filter_map(|it| it.split_once(':'));
+        let rule = rules.find(|(name, _)| name.trim().eq_ignore_ascii_case(property));
+        rule.unwrap_or_default().1.trim().to_ascii_lowercase()
     }
 
     fn opens(&self, name: &str) -> bool {
@@ -75,25 +96,6 @@ pub(crate) fn content(tag: &Tag, tokens: &mut dyn Iterator<Item = Token>) -> Vec
         depth > 0
     };
     tokens.take_while(is_inside).collect()
-}
-
-/// The text, with line breaks between blocks.
-pub(crate) fn plain_text(tokens: impl IntoIterator<Item = Token>) -> String {
-    let mut out = String::new();
-    for token in tokens {
-        match token {
-            Token::Text(text) => out.push_str(&text),
-            Token::Start(tag) if tag.name == "br" => out.push('\n'),
-            Token::End(name) if name == "p" => out.push_str("\n\n"),
-            Token::End(name)
-                if ["div", "li", "tr"].contains(&name.as_str()) && !out.ends_with('\n') =>
-            {
-                out.push('\n');
-            }
-            _ => {}
-        }
-    }
-    out.trim_end().to_owned()
 }
 
 /// Escapes text for use in an element or a double-quoted attribute.

@@ -71,13 +71,13 @@ pub(crate) struct Origin<'a> {
 }
 
 impl Origin<'_> {
-    /// Adds the referenced file to the draft's `attachments`, or reports why it cannot.
-    pub(crate) fn attach(&mut self, reference: &Reference<'_>, draft: &mut Draft) {
-        match self.library.attach(self.source, self.options, reference, draft) {
-            Ok(Some(field)) => draft.push("attachments", field),
-            Ok(None) => {}
-            Err(loss) => draft.losses.push(loss),
-        }
+    /// Adds the referenced file to the draft's `attachments` and returns its index there, or
+    /// reports why it cannot.
+    pub(crate) fn attach(&mut self, reference: &Reference<'_>, draft: &mut Draft) -> Option<usize> {
+        let attached = self.library.attach(self.source, self.options, reference, draft);
+        let field = attached.map_err(|loss| draft.losses.push(loss)).ok()??;
+        draft.push("attachments", field);
+        Some(draft.attachment_count() - 1)
     }
 }
 
@@ -166,9 +166,9 @@ impl<'s> Import<'s> {
 
     /// The table at `path`, read once.
     pub(crate) fn table(&mut self, path: &str) -> Result<&mut Table, ItemError> {
-        let table = match self.table.take() {
-            Some(table) if table.path() == path => table,
-            _ => csv_table::load(&self.origin(), path)?,
+        let table = match self.table.take().filter(|table| table.path() == path) {
+            Some(table) => table,
+            None => csv_table::load(&mut self.origin(), path)?,
         };
         Ok(self.table.insert(table))
     }
@@ -205,6 +205,8 @@ pub(crate) struct Draft {
     pub(crate) twin: Option<String>,
     /// Whether unrelated items in other files may have the same `original_id`.
     pub(crate) has_weak_id: bool,
+    /// Whether the source marks it as deleted.
+    pub(crate) is_deleted: bool,
     pub(crate) former: Option<Box<Former>>,
     /// The original ids of documents that an earlier release wrongly made from this item.
     pub(crate) replaces: Vec<String>,
@@ -226,6 +228,7 @@ impl Draft {
             original_id,
             twin: None,
             has_weak_id: false,
+            is_deleted: false,
             former: None,
             replaces: Vec::new(),
             revision: None,

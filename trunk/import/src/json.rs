@@ -1,5 +1,9 @@
 //! JSON arrays and JSON Lines: one element, one document.
 
+mod elements;
+pub(crate) mod lenient;
+
+use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use serde::de::IgnoredAny;
@@ -12,94 +16,16 @@ use crate::import::{Draft, Origin};
 use crate::item::{ItemError, LossKind};
 use crate::names::{cut, field_name};
 use crate::path::extension;
-use crate::records::{Input, Record, Records};
+use crate::plan::ITEMS_MAX;
+use crate::records::{Input, Records};
+
+pub use elements::JsonElements;
 
 /// Size limit of one element. Parsed JSON takes many times the size of its text.
 pub(crate) const ELEMENT_BYTES_MAX: usize = 8 << 20;
 
-/// Iterates over the source text of each element of a JSON array, or of each value in a sequence
-/// such as JSON Lines. Ends after the first syntax error.
-pub struct JsonElements {
-    text: String,
-    at: usize,
-    is_array: bool,
-    is_nested: bool,
-}
-
-impl JsonElements {
-    /// Reads `text`, which is an array if it starts with `[`.
-    #[must_use]
-    pub fn new(text: String) -> Self {
-        Self { is_nested: false, ..Self::starting_at(text, 0) }
-    }
-
-    /// Reads the array at offset `at` and ignores what follows it.
-    pub(crate) fn starting_at(text: String, at: usize) -> Self {
-        let mut elements = Self { text, at, is_array: false, is_nested: true };
-        elements.is_array = elements.skip_sign('[');
-        elements
-    }
-
-    fn skip_sign(&mut self, sign: char) -> bool {
-        let rest = self.text[self.at..].trim_start();
-        let after = rest.strip_prefix(sign);
-        self.at = self.text.len() - after.map_or(rest, str::trim_start).len();
-        after.is_some()
-    }
-
-    /// Converts each element with `convert`. The first one also reports `losses`.
-    pub(crate) fn records(
-        self,
-        mut losses: Vec<LossKind>,
-        convert: impl Fn(&mut Origin<'_>, &Value) -> Result<Draft, ItemError> + 'static,
-    ) -> Records<'static> {
-        let convert = std::rc::Rc::new(convert);
-        Box::new(self.map(move |element| match element {
-            Err(error) => Record::failed(error),
-            Ok(text) if text.len() > ELEMENT_BYTES_MAX => Record::too_large(ELEMENT_BYTES_MAX),
-            Ok(text) => {
-                let (convert, losses) = (convert.clone(), std::mem::take(&mut losses));
-                Record::new(text.len(), move |origin| {
-                    let mut draft = convert(origin, &serde_json::from_str(&text)?)?;
-                    draft.losses.extend(losses);
-                    Ok(draft)
-                })
-            }
-        }))
-    }
-}
-
-impl Iterator for JsonElements {
-    type Item = Result<String, ItemError>;
-
-    fn next(&mut self) -> Option<Self::Item> {
-        self.skip_sign(',');
-        while self.is_array && self.skip_sign(']') {
-            if self.is_nested {
-                self.at = self.text.len();
-            }
-            self.is_array = self.skip_sign('[');
-        }
-        let start = self.at;
-        if start == self.text.len() && !self.is_array {
-            return None;
-        }
-        if let Some(length) = value_length(&self.text[start..]) {
-            self.at += length;
-            return Some(Ok(self.text[start..self.at].to_owned()));
-        }
-        (self.at, self.is_array) = (self.text.len(), false);
-        let error = serde_json::from_str::<IgnoredAny>(&self.text[start..]).err();
-        let line = self.text[..start].matches('\n').count()
-            + error.as_ref().map_or(1, serde_json::Error::line);
-        let cause = error.map(|error| error.to_string()).unwrap_or_default();
-        let cause = cause.split(" at line ").next().unwrap_or_default();
-        let message = format!("invalid JSON on line {line} ({cause}); the rest was not read");
-        Some(Err(ItemError::Invalid(message)))
-    }
-}
-
-fn value_length(text: &str) -> Option<usize> {
+/// The length of the valid JSON value at the start of `text`.
+pub(crate) fn value_length(text: &str) -> Option<usize> {
     let mut values = Deserializer::from_str(text).into_iter::<IgnoredAny>();
     values.next()?.ok().map(|_| values.byte_offset())
 }
@@ -111,7 +37,8 @@ pub(crate) fn members(text: &str) -> Option<BTreeMap<String, usize>> {
         let (name, after) = rest.split_at(value_length(rest)?);
         let value = after.trim_start().strip_prefix(':')?.trim_start();
         members.insert(serde_json::from_str(name).ok()?, text.len() - value.len());
-        rest = value[value_length(value)?..].trim_start();
+        rest =
+            value[value_length(value).or_else(|| lenient::balanced_length(value))?..].trim_start();
         match rest.strip_prefix(',') {
             Some(next) => rest = next,
             None => return (rest.trim_end() == "}").then_some(members),
@@ -129,20 +56,51 @@ pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
     let mut losses: Vec<_> = decoded.loss.into_iter().collect();
     let is_lines = matches!(extension(&path).as_str(), "jsonl" | "ndjson");
     let wrapped = if is_lines { None } else { wrapped_array(&decoded.text, &mut losses) };
+    let has_lines = has_lines(&decoded.text, is_lines);
+    // An earlier release made a document of each element of such lines, up to its item limit.
+    let was_flattened = has_lines && decoded.text.trim_start().starts_with('[');
+    let flattened = Cell::new(if was_flattened { ITEMS_MAX } else { 0 });
     let elements = match wrapped {
         Some(at) => JsonElements::starting_at(decoded.text, at),
-        None => JsonElements::new(decoded.text),
+        None if has_lines => JsonElements::lines(decoded.text),
+        None => JsonElements::recovering(decoded.text),
     };
-    Ok(elements.records(losses, move |origin, value| row(origin, &path, value)))
+    Ok(elements.records(losses, move |origin, value| {
+        let mut draft = row(origin, &path, value)?;
+        let elements = list(value).iter().take(flattened.get());
+        let former = elements.filter_map(|element| row(origin, &path, element).ok());
+        draft.replaces = former.map(|former| former.original_id).collect();
+        flattened.set(flattened.get().saturating_sub(list(value).len()));
+        Ok(draft)
+    }))
+}
+
+/// Whether each line is an item. Programs also write one array into a `.jsonl` file, and rows or
+/// pages of results into a `.json` file.
+fn has_lines(text: &str, has_lines_name: bool) -> bool {
+    let text = text.trim();
+    if !text.starts_with('[') {
+        return has_lines_name;
+    }
+    let is_value = |text: &str| value_length(text) == Some(text.len());
+    let mut lines = text.split(['\n', '\r']).map(str::trim_end).filter(|line| !line.is_empty());
+    let first = lines.next().unwrap_or_default();
+    match (lines.next(), has_lines_name) {
+        (None, _) => has_lines_name && !holds_objects(text),
+        (Some(second), true) => is_value(first) || is_value(second) && !is_value(text),
+        (Some(_), false) => is_value(first) && first != "[]" && !holds_objects(text),
+    }
+}
+
+fn holds_objects(array: &str) -> bool {
+    array.strip_prefix('[').is_some_and(|it| it.trim_start().starts_with('{'))
 }
 
 /// The offset of the only array of objects in a wrapper such as `{"count": 2, "items": [{}, {}]}`.
 fn wrapped_array(text: &str, losses: &mut Vec<LossKind>) -> Option<usize> {
     let members = members(text).filter(|members| !members.contains_key("id"))?;
-    let holds_objects =
-        |at: usize| text[at..].strip_prefix('[').is_some_and(|it| it.trim_start().starts_with('{'));
     let (arrays, others): (Vec<_>, Vec<_>) =
-        members.into_iter().partition(|(_, at)| holds_objects(*at));
+        members.into_iter().partition(|(_, at)| holds_objects(&text[*at..]));
     let [(array, at)] = &arrays[..] else { return None };
     let omit = |(name, _): &(String, _)| {
         LossKind::Omitted(format!("{:?}, which is outside the array {array:?}", cut(name, 60)))

@@ -55,12 +55,13 @@ mod time;
 mod twins;
 mod twitter;
 mod unpacked;
+mod unsupported;
 mod zip_source;
 
 pub use bookmarks::bookmarks_html;
 pub use calendar::CalendarWriter;
 pub use contacts::vcard_text;
-pub use csv_table::{CELL_BYTES_MAX, COLUMNS_MAX, CSV_BYTES_MAX, TableWriter};
+pub use csv_table::{CELL_BYTES_MAX, COLUMNS_MAX, CSV_BYTES_MAX, TableWriter, split_sheet};
 pub use detect::detect;
 pub use earlier::{Columns, Earlier, Place, body_hash};
 pub use field::{AttachmentId, ContentHash, FIELD_DEPTH_MAX, Field, Fields, content_hash};
@@ -88,6 +89,7 @@ pub use revision::Revision;
 pub use source::{Entry, Listed, MemorySource, Refusal, Source, SourceError};
 pub use survey::Survey;
 pub use unpacked::{Unpacked, is_zip_of_parts};
+pub use unsupported::{is_zipped_document, undetected_cause};
 pub use zip_source::{
     ZIP_ENTRIES_MAX, ZIP_RATIO_MAX, ZIP_RATIO_SLACK_BYTES, ZipOpenError, ZipSource,
 };

@@ -26,12 +26,23 @@ pub(crate) struct Library {
     pub(crate) refused: Vec<(String, Refusal)>,
     /// Whether there were more than [`ENTRIES_MAX`].
     pub(crate) overfull: bool,
+    pub(crate) cache: Cache,
     /// By their names in small letters, those nearest the top first.
     by_name: BTreeMap<String, Vec<Named>>,
     /// Files whose paths are spelled in another way than notes spell them, by [`composed`].
     by_spelling: BTreeMap<String, String>,
     hashed: BTreeMap<String, Result<Hashed, String>>,
     referenced: BTreeSet<String>,
+}
+
+/// What importers read once and use for many items.
+#[derive(Default)]
+pub(crate) struct Cache {
+    pub(crate) titles: Option<crate::evernote::Titles>,
+    /// By folder; `None` for a folder of ordinary pages.
+    pub(crate) databases: BTreeMap<String, Option<crate::notion::Database>>,
+    /// The workbook that was opened last, with its path.
+    pub(crate) workbook: Option<(String, crate::csv_table::Workbook)>,
 }
 
 struct Named {
@@ -69,6 +80,7 @@ impl Library {
             entries: BTreeMap::new(),
             refused: Vec::new(),
             overfull: false,
+            cache: Cache::default(),
             by_name: BTreeMap::new(),
             by_spelling: BTreeMap::new(),
             hashed: BTreeMap::new(),
@@ -144,6 +156,11 @@ impl Library {
     /// Whether some item has taken the file at `path` along.
     pub(crate) fn is_referenced(&self, path: &str) -> bool {
         self.referenced.contains(path)
+    }
+
+    /// Records that an item uses the file at `path`, so that it is not reported as skipped.
+    pub(crate) fn mark_referenced(&mut self, path: &str) {
+        self.referenced.insert(path.to_owned());
     }
 
     /// Reads the file that `reference` means and adds it to `draft`, or says what was lost. Returns
@@ -271,6 +288,39 @@ impl Draft {
         let field = self.take(attachment, &reference);
         self.push("attachments", field);
         Some(target)
+    }
+
+    /// The length of the field `attachments`.
+    pub(crate) fn attachment_count(&self) -> usize {
+        self.fields.get("attachments").map_or(0, |list| list.items().len())
+    }
+
+    /// Adds a text to an entry of `attachments`, if the entry exists and the text is not empty.
+    pub(crate) fn annotate_attachment(&mut self, index: usize, name: &str, text: &str) {
+        if let Some(Field::List(files)) = self.fields.get_mut("attachments")
+            && let Some(Field::Map(file)) = files.get_mut(index)
+            && !text.is_empty()
+        {
+            file.insert(name.to_owned(), Field::text(text));
+        }
+    }
+
+    /// Sets a post's alternative texts, each given with the index of its attachment. `altTexts`
+    /// has one entry per attachment, followed by the texts of missing files.
+    pub(crate) fn set_alt_texts(&mut self, texts: &[(Option<usize>, &str)]) {
+        let mut aligned = vec![""; self.attachment_count()];
+        for &(index, text) in texts.iter().filter(|(_, text)| !text.is_empty()) {
+            match index {
+                Some(index) => {
+                    self.annotate_attachment(index, "description", text);
+                    aligned[index] = text;
+                }
+                None => aligned.push(text),
+            }
+        }
+        if aligned.iter().any(|text| !text.is_empty()) {
+            self.set("altTexts", Field::List(aligned.into_iter().map(Field::text).collect()));
+        }
     }
 
     fn take(&mut self, attachment: Attachment, reference: &Reference<'_>) -> Field {

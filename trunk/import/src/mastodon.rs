@@ -31,6 +31,7 @@ fn post(origin: &mut Origin<'_>, path: &str, activity: &Value) -> Result<Draft, 
         .or(object["id"].as_str())
         .ok_or_else(|| ItemError::invalid("post has no id"))?;
     let mut draft = Draft::record(Importer::Mastodon, path, id);
+    draft.revision = Some(Box::default());
     match activity["type"].as_str().map(str::to_lowercase).as_deref() {
         Some("announce") => draft.optional("repostOf", object.as_str().or(object["id"].as_str())),
         Some("create") => content(origin, path, object, &mut draft),
@@ -62,7 +63,7 @@ fn post(origin: &mut Origin<'_>, path: &str, activity: &Value) -> Result<Draft, 
 
 fn content(origin: &mut Origin<'_>, path: &str, note: &Value, draft: &mut Draft) {
     let source = note["content"].as_str().unwrap_or_default();
-    draft.text("text", html::plain_text(html::tokens(source)));
+    draft.text("text", html::post_text(source));
     let link = |token| match token {
         Token::Start(tag) if tag.name == "a" && !tag.has_class("mention") => {
             tag.attributes.get("href").cloned()
@@ -102,14 +103,15 @@ fn content(origin: &mut Origin<'_>, path: &str, note: &Value, draft: &mut Draft)
             ]),
         );
     }
+    let mut alt_texts = Vec::new();
     for media in list(&note["attachment"]) {
         let url = media["url"].as_str().unwrap_or_default();
         // Servers with object storage put their bucket before the path in the archive.
         let target = &url[url.find("media_attachments/").unwrap_or(0)..];
         let media_type = media["mediaType"].as_str().and_then(stated_media_type);
-        origin.attach(&Reference { from: path, target, with_path: false, media_type }, draft);
-        if let Some(text) = media["name"].as_str() {
-            draft.push("altTexts", Field::text(text));
-        }
+        let reference = Reference { from: path, target, with_path: false, media_type };
+        let text = media["name"].as_str().or(media["summary"].as_str()).unwrap_or_default();
+        alt_texts.push((origin.attach(&reference, draft), text));
     }
+    draft.set_alt_texts(&alt_texts);
 }

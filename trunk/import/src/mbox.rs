@@ -1,18 +1,20 @@
 //! Mail: an mbox file is streamed one message at a time, and an `.eml` file is one message.
 
+mod headers;
+mod id;
+mod parts;
+
 use std::io::BufRead;
 
-use mail_parser::{Address, HeaderValue, Message, MessageParser, MimeHeaders};
+use mail_parser::{Message, MessageParser};
 
-use crate::field::{Field, content_hash, short_base32, short_hash};
-use crate::import::{Draft, Origin};
+use crate::field::{Field, content_hash};
+use crate::import::{Draft, Former, Origin};
 use crate::importer::Importer;
-use crate::item::{ItemError, LossKind};
-use crate::library::Embedded;
+use crate::item::ItemError;
 use crate::path::extension;
 use crate::records::{Input, RECORD_BYTES_MAX, Record, Records, read_chunk, until_error};
-use crate::text::{decode, unix_lines};
-use crate::time;
+use parts::Parts;
 
 pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
     let (mut reader, path) = (file.stream()?, file.path.clone());
@@ -20,15 +22,16 @@ pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
     let end = if head.contains(&b'\r') && !head.contains(&b'\n') { b'\r' } else { b'\n' };
     let has_envelope = head.trim_ascii_start().starts_with(b"From ");
     let is_mbox = has_envelope || extension(&path) != "eml";
-    let mut splitter = Splitter { reader, end, is_mbox };
+    let mut splitter = Splitter { reader, end, is_mbox, envelope: Vec::new() };
     Ok(until_error(move || {
         let path = path.clone();
-        Ok(splitter.next_message()?.map(|raw| match raw.len() > RECORD_BYTES_MAX {
+        Ok(splitter.next_message()?.map(|(envelope, raw)| match raw.len() > RECORD_BYTES_MAX {
             true => Record::too_large(RECORD_BYTES_MAX),
             false => Record::new(raw.len(), move |origin| {
-                message(origin, &path, &raw).or_else(|error| match has_envelope {
+                let read = |raw: &[u8]| message(origin, &path, &envelope, raw);
+                read(&raw).or_else(|error| match has_envelope {
                     // Text below an envelope is a message, even without headers.
-                    true => message(origin, &path, &[&b"Subject:\n\n"[..], &raw].concat()),
+                    true => read(&[&b"Subject:\n\n"[..], &raw].concat()),
                     false => Err(error),
                 })
             }),
@@ -42,10 +45,14 @@ struct Splitter<'s> {
     reader: Box<dyn BufRead + 's>,
     end: u8,
     is_mbox: bool,
+    /// The `From ` line of the next message.
+    envelope: Vec<u8>,
 }
 
 impl Splitter<'_> {
-    fn next_message(&mut self) -> Result<Option<Vec<u8>>, ItemError> {
+    /// The next envelope line and its message.
+    fn next_message(&mut self) -> Result<Option<(String, Vec<u8>)>, ItemError> {
+        let mut envelope = std::mem::take(&mut self.envelope);
         let (mut raw, mut line, mut starts_line) = (Vec::new(), Vec::new(), true);
         while read_chunk(&mut self.reader, self.end, &mut line)? {
             let ends_line = line.pop_if(|last| *last == self.end).is_some();
@@ -54,9 +61,11 @@ impl Splitter<'_> {
             let is_from = is_markup && line[quotes..].starts_with(b"From ");
             if is_from && quotes == 0 {
                 if raw.is_empty() {
+                    envelope.clone_from(&line);
                     continue;
                 }
                 if is_separator(&line) {
+                    self.envelope = line;
                     break;
                 }
             }
@@ -65,7 +74,7 @@ impl Splitter<'_> {
                 raw.extend(ends_line.then_some(b'\n'));
             }
         }
-        Ok((!raw.is_empty()).then_some(raw))
+        Ok((!raw.is_empty()).then(|| (String::from_utf8_lossy(&envelope).into_owned(), raw)))
     }
 }
 
@@ -98,121 +107,55 @@ fn parse(raw: &[u8]) -> Result<Message<'_>, ItemError> {
         .ok_or_else(|| ItemError::invalid("not a mail message: no headers"))
 }
 
-fn message(origin: &Origin<'_>, path: &str, raw: &[u8]) -> Result<Draft, ItemError> {
+fn message(
+    origin: &Origin<'_>,
+    path: &str,
+    envelope: &str,
+    raw: &[u8],
+) -> Result<Draft, ItemError> {
     let mail = parse(raw)?;
-    // Old mail has 8-bit text without a declared charset.
-    let is_garbled = |mail: &Message<'_>| {
-        mail.subject()
-            .into_iter()
-            .chain(mail.body_text(0).as_deref())
-            .any(|it| it.contains('\u{fffd}'))
-    };
-    let decoded = is_garbled(&mail).then(|| decode(raw, origin.encoding).ok()).flatten();
-    let charset = |part: &mail_parser::MessagePart<'_>| {
-        part.content_type()?.attribute("charset").map(str::to_lowercase)
-    };
-    let has_other_charset =
-        mail.parts.iter().filter_map(charset).any(|it| it != "utf-8" && it != "us-ascii");
-    let mut draft = Draft::record(Importer::Mbox, path, "");
-    // Rebound, so that it can borrow from `decoded`.
-    let mut mail = mail;
-    match &decoded {
-        Some(decoded) if !has_other_charset => {
-            mail = parse(decoded.text.as_bytes())?;
-            draft.losses.extend(decoded.loss.clone());
-        }
-        Some(_) => draft.losses.push(LossKind::Replaced { encoding: "in the declared charset" }),
-        None => {}
+    let mut lines = headers::unfolded(&mail);
+    let is_deleted = headers::is_deleted(&lines);
+    let (id, released) = id::identify(origin, &mail, is_deleted)?;
+    let mut draft = Draft::record(Importer::Mbox, path, &id);
+    (draft.is_deleted, draft.revision) = (is_deleted, Some(Box::default()));
+
+    let parts = Parts::new(origin, &mail, !envelope.is_empty());
+    let transcoded = parts.transcoded_headers(mail.root_part(), &mut draft);
+    let transcoded = transcoded.as_ref().and_then(|it| MessageParser::new().parse_headers(it));
+    if let Some(transcoded) = &transcoded {
+        lines = headers::unfolded(transcoded);
     }
-    headers(&mail, &mut draft);
-    parts(origin, &mail, &mut draft);
-    // Some senders reuse a Message-ID, so the date and the subject are part of the identity.
-    let id = match mail.message_id() {
-        Some(id) => short_hash([
-            id,
-            mail.subject().unwrap_or_default(),
-            &draft.original_time_ms.unwrap_or(0).to_string(),
-        ]),
-        None => short_base32(&content_hash("", &draft.fields).0),
-    };
-    let named = Draft::record(Importer::Mbox, path, &id);
-    (draft.original_id, draft.twin) = (named.original_id, named.twin);
+    headers::add_fields(transcoded.as_ref().unwrap_or(&mail), &lines, &mut draft);
+    draft.texts("tags", headers::labels(&lines));
+    let date = headers::date(&mail, &lines, envelope, origin.options.date_order, &mut draft.losses);
+    draft.times(date, None);
+    parts.add_fields(&mut draft);
+    draft.losses.dedup();
+
+    // Gmail has labels instead of folders, and exports all mail as one file.
+    if extension(path) != "mbox" || headers::values(&lines, "x-gmail-labels").next().is_none() {
+        draft.optional("folder", Some(&folder(path)));
+    }
+    if is_deleted {
+        let hash = content_hash(&released.collection, &released.fields);
+        draft.former = Some(Box::new(Former { name: None, hash }));
+        draft.set("deleted", Field::Bool(true));
+    }
     Ok(draft)
 }
 
-fn headers(mail: &Message<'_>, draft: &mut Draft) {
-    draft.text("subject", mail.subject().unwrap_or_default());
-    draft.optional("messageId", mail.message_id());
-    let ids = |value: &HeaderValue<'_>| {
-        value.as_text_list().unwrap_or_default().iter().map(ToString::to_string).collect()
-    };
-    draft.texts("inReplyTo", ids(mail.in_reply_to()));
-    draft.texts("references", ids(mail.references()));
-    for (name, list) in [
-        ("from", mail.from()),
-        ("to", mail.to()),
-        ("cc", mail.cc()),
-        ("bcc", mail.bcc()),
-        ("replyTo", mail.reply_to()),
-    ] {
-        for one in list.into_iter().flat_map(Address::iter) {
-            let parts = [("name", one.name()), ("address", one.address())];
-            draft.push(
-                name,
-                Field::map(parts.into_iter().filter_map(|(key, it)| Some((key, Field::text(it?))))),
-            );
+/// The mail folder of a file: `A/B` for Thunderbird's `A.sbd/B`, Apple's `A.mbox/B.mbox/mbox`,
+/// `A/B/1.eml` and the maildir `A/B/cur/1.eml`.
+fn folder(path: &str) -> String {
+    let mut names: Vec<&str> = path.split('/').collect();
+    if names.pop_if(|name| extension(name) == "eml" || *name == "mbox").is_some() {
+        names.pop_if(|name| *name == "cur");
+    }
+    for name in &mut names {
+        if matches!(extension(name).as_str(), "sbd" | "mbox" | "mbx") {
+            *name = crate::path::stem(name);
         }
     }
-    let date = mail.date().and_then(|date| time::parse(&date.to_rfc3339()));
-    let date = date.or_else(|| draft.date(mail.header_raw("Date").map(str::trim)));
-    draft.times(date, None);
-    let raw = |range: std::ops::Range<u32>| {
-        String::from_utf8_lossy(
-            mail.raw_message.get(range.start as usize..range.end as usize).unwrap_or_default(),
-        )
-    };
-    let mut all = String::new();
-    for header in mail.headers() {
-        let (name, value) =
-            (header.name().to_lowercase(), raw(header.offset_start..header.offset_end));
-        let value = value.split_whitespace().collect::<Vec<_>>().join(" ");
-        if name == "x-gmail-labels" {
-            // Labels use the encoded words of a subject.
-            let line = format!("Subject: {value}\n\n");
-            let parsed = MessageParser::default().parse(&line);
-            let labels = parsed.as_ref().and_then(Message::subject).unwrap_or_default();
-            draft.texts(
-                "tags",
-                labels.split_terminator(',').map(|it| it.trim().to_owned()).collect(),
-            );
-        }
-        all += &format!("{name}: {value}\n");
-    }
-    draft.text("headers", all);
-}
-
-fn parts(origin: &Origin<'_>, mail: &Message<'_>, draft: &mut Draft) {
-    let texts: Vec<_> = (0..mail.text_body_count()).filter_map(|at| mail.body_text(at)).collect();
-    draft.text("body", unix_lines(texts.join("\n").trim_end()));
-    let html: String = mail
-        .html_bodies()
-        .filter(|part| part.is_text_html())
-        .filter_map(|part| part.text_contents())
-        .collect();
-    draft.optional("html", Some(&unix_lines(&html)));
-    if mail.parts.iter().any(|part| part.is_encoding_problem) {
-        draft.losses.push(LossKind::Assumed("a malformed MIME part was kept undecoded".to_owned()));
-    }
-    for part in mail.attachments() {
-        let media_type = part
-            .content_type()
-            .map(|it| format!("{}/{}", it.ctype(), it.subtype().unwrap_or_default()));
-        let file = Embedded {
-            name: part.attachment_name(),
-            media_type: media_type.as_deref(),
-            content: part.contents().to_vec(),
-            folder: None,
-        };
-        draft.embed(origin.options, file);
-    }
+    names.join("/")
 }

@@ -1,6 +1,8 @@
 //! Notion exports, as Markdown with CSV or as HTML. Each page and database row becomes a note, and
 //! each database a note with its CSV attached. File names keep their page ids, so links still work.
 
+mod rows;
+
 use crate::field::{Field, Fields};
 use crate::html::{self, Token};
 use crate::import::{Draft, Origin};
@@ -8,8 +10,10 @@ use crate::item::{ItemError, LossKind};
 use crate::library::Library;
 use crate::markdown::{self, NOTE_BYTES_MAX, link_target, with_front_matter};
 use crate::names::field_name;
-use crate::path::{extension, file_name, folder, percent_decode, stem};
+use crate::path::{extension, file_name, percent_decode, stem};
 use crate::text::{decode, unix_lines};
+
+pub(crate) use rows::Database;
 
 /// The 32 hex digits at the end of a page's file name.
 pub(crate) fn page_id(path: &str) -> Option<&str> {
@@ -46,8 +50,8 @@ pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Draft, ItemErr
         body = unix_lines(&decoded.text);
         if extension(path) == "html" {
             body = from_html(&body, &mut properties, &mut losses);
-        } else if is_row(origin.library, path) {
-            properties = row_properties(&body);
+        } else {
+            properties = rows::properties(origin, path, &body, &mut losses);
         }
     }
     for (ending, label) in [("_all.csv", "All rows"), (".csv", "Current view")] {
@@ -84,30 +88,6 @@ fn in_workspace(path: &str) -> &str {
     path.split_once('/')
         .filter(|(top, _)| top.starts_with("Export-"))
         .map_or(path, |(_, rest)| rest)
-}
-
-/// Whether the page's folder belongs to a database. Newer exports omit the id from folder names.
-fn is_row(library: &Library, path: &str) -> bool {
-    let folder = folder(path);
-    let near = library.entries.range(folder.to_owned()..format!("{folder}/")).map(|(path, _)| path);
-    let mut tables = near.filter(|table| extension(table) == "csv").map(|table| base(table));
-    library.entries.contains_key(&format!("{folder}_all.csv"))
-        || tables.any(|table| {
-            table == folder || table.rsplit_once(' ').is_some_and(|(name, _)| name == folder)
-        })
-}
-
-/// The `Name: value` lines below a row's title.
-fn row_properties(text: &str) -> Fields {
-    let lines = text.lines().skip(1).skip_while(|line| line.is_empty());
-    let value = |name: &str, value: &str| match name.eq_ignore_ascii_case("tags") {
-        true => Field::List(value.split(", ").map(Field::text).collect()),
-        false => Field::text(value),
-    };
-    lines
-        .map_while(|line| line.split_once(": "))
-        .map(|(name, text)| (field_name(name), value(name, text)))
-        .collect()
 }
 
 fn from_html(page: &str, properties: &mut Fields, losses: &mut Vec<LossKind>) -> String {

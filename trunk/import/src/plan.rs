@@ -206,6 +206,13 @@ fn judge(
     series: &MainEvents,
     edited: impl FnOnce() -> bool,
 ) -> Action {
+    if item.is_deleted {
+        // An earlier release imported such copies, and those documents get marked.
+        let hashes = [Some(item.content_hash), item.former.as_ref().map(|former| former.hash)];
+        if earlier.items.get(name).is_none_or(|known| !hashes.contains(&Some(known.content_hash))) {
+            return Action::Skip(SkipReason::Unsupported("message is marked as deleted"));
+        }
+    }
     let (own, stored) = (item.revision.as_deref(), earlier.events.get(name));
     let Some(known) = earlier.items.get(name) else {
         // A reply about one occurrence would replace that occurrence.

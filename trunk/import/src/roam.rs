@@ -10,7 +10,7 @@ use serde_json::Value;
 use crate::field::short_hash;
 use crate::import::{Draft, Origin};
 use crate::item::{ItemError, LossKind};
-use crate::json::{ELEMENT_BYTES_MAX, JsonElements, list};
+use crate::json::{ELEMENT_BYTES_MAX, JsonElements, lenient, list};
 use crate::markdown::{self, with_front_matter};
 use crate::names::{cut, disk_path};
 use crate::plan::NOTES;
@@ -29,8 +29,35 @@ struct Graph {
 pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
     let decoded = file.text()?;
     let graph = Graph::read(&decoded.text);
-    Ok(JsonElements::new(decoded.text)
+    Ok(JsonElements::recovering(decoded.text)
         .records(decoded.loss.into_iter().collect(), move |origin, page| graph.page(origin, page)))
+}
+
+/// Whether `head`, which may be only the start of a file, is a list of Roam pages.
+pub(crate) fn is_graph(head: &str) -> bool {
+    let (mut pages, mut blocks, mut parent) = (BTreeSet::new(), BTreeSet::new(), "");
+    for (key, depth) in lenient::keys(head) {
+        if depth == 2 {
+            pages.insert(key);
+            parent = key;
+        } else if depth == 4 && parent == "children" {
+            blocks.insert(key);
+        }
+    }
+    let has = |key: &str| pages.contains(key) || blocks.contains(key);
+    let (has_times, has_text) = (has("edit-time") || has("create-time"), blocks.contains("string"));
+    let has_only_known = pages.iter().all(|key| *key == "title" || is_common_key(key))
+        && blocks.iter().all(|key| *key == "string" || is_common_key(key));
+    head.starts_with('[')
+        && pages.contains("title")
+        && (has_times && has_text || has_only_known && (has_times || has_text))
+}
+
+/// Whether Roam writes this key for pages or blocks, apart from their text.
+fn is_common_key(key: &str) -> bool {
+    let keys = "children uid refs props heading text-align view-type emojis open order log-id";
+    keys.split(' ').any(|known| known == key)
+        || [":", "create-", "edit-"].iter().any(|prefix| key.starts_with(prefix))
 }
 
 impl Graph {
@@ -39,10 +66,10 @@ impl Graph {
         let referenced: BTreeSet<&str> =
             references.map(|(uid, _)| uid.trim_start_matches('(')).collect();
         let (mut graph, mut taken) = (Self::default(), BTreeSet::new());
-        let pages = JsonElements::new(text.to_owned())
+        let pages = JsonElements::recovering(text.to_owned())
             .flatten()
             .filter(|page| page.len() <= ELEMENT_BYTES_MAX);
-        for page in pages.filter_map(|page| serde_json::from_str::<Value>(&page).ok()) {
+        for page in pages.filter_map(|page| lenient::parse(&page, &mut Vec::new()).ok()) {
             let Some(title) = page["title"].as_str() else { continue };
             let mut file = file_for(title);
             if !taken.insert(file.to_lowercase()) {
@@ -85,6 +112,10 @@ impl Graph {
         draft.original_id = page["uid"].as_str().map_or(path, str::to_owned);
         draft.twin = Some(format!("{}/page", draft.original_id));
         draft.losses.extend(head.losses);
+        let keys = page.as_object().into_iter().flat_map(serde_json::Map::keys);
+        for key in keys.filter(|key| *key != "title" && !is_common_key(key)) {
+            draft.losses.push(LossKind::Omitted(format!("the page field {:?}", cut(key, 60))));
+        }
         if body.contains("https://firebasestorage.googleapis.com/") {
             draft
                 .losses

@@ -8,6 +8,7 @@ use std::io::{Cursor, Read};
 use crate::item::Loss;
 use crate::path::{PathError, safe_path};
 use crate::records::FILE_BYTES_MAX;
+use crate::zip_source::ZIP_RATIO_MAX;
 
 /// A folder, an archive, or a table of bytes in memory.
 pub trait Source {
@@ -125,13 +126,16 @@ pub enum Refusal {
     #[error("name occurs more than once")]
     Duplicate,
     /// It is encrypted.
-    #[error("encrypted entry")]
+    #[error("encrypted entry; unpack the archive with its password and import the folder")]
     Encrypted,
     /// It inflates far beyond what honest data does.
-    #[error("compression ratio is too high: possible zip bomb")]
+    #[error(
+        "compression ratio is over the limit of {ZIP_RATIO_MAX} to 1 (possible zip bomb); \
+        if you trust the archive, unpack it and import the folder"
+    )]
     Bomb,
     /// It uses a compression method that is not read here.
-    #[error("unsupported compression method")]
+    #[error("unsupported compression method; unpack the archive and import the folder")]
     Compression,
 }
 
@@ -149,7 +153,7 @@ pub enum SourceError {
         bytes_max: u64,
     },
     /// The entry inflates far beyond what honest data does.
-    #[error("compression ratio is too high: possible zip bomb")]
+    #[error("{}", Refusal::Bomb)]
     Bomb,
     /// The archive is damaged at this entry.
     #[error("archive is corrupt")]

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
+use crate::csv_table::{self, split_sheet};
 use crate::detect::{ARCHIVES, candidates, detect_in, format_of};
 use crate::earlier::{Columns, Common, Earlier, Place, continues};
 use crate::field::{ContentHash, content_hash};
@@ -15,6 +16,7 @@ use crate::plan::{ITEMS_MAX, PlanError, Progress};
 use crate::revision::Revision;
 use crate::source::Refusal;
 use crate::twins;
+use crate::unsupported::advice;
 
 /// How many rows pass between two words about progress.
 const ROWS_PER_WORD: u64 = 1_000;
@@ -55,6 +57,7 @@ pub(crate) struct Item {
     /// What it is called after if others have that name, too; none if none can.
     pub(crate) twin: Option<String>,
     pub(crate) has_weak_id: bool,
+    pub(crate) is_deleted: bool,
     pub(crate) former: Option<Box<Former>>,
     pub(crate) replaces: Vec<String>,
     pub(crate) revision: Option<Box<Revision>>,
@@ -129,7 +132,7 @@ impl Import<'_> {
             let bytes_done = surveyor.at.bytes_done + bytes;
             surveyor.format = *format;
             match format {
-                Importer::Csv => surveyor.table(self, path, bytes)?,
+                Importer::Csv => surveyor.tables(self, path, bytes)?,
                 Importer::Markdown | Importer::Keep | Importer::Notion => {
                     let draft = self.draft(*format, path, None);
                     surveyor.outcome(self, path, None, bytes, draft)?;
@@ -195,6 +198,14 @@ impl Surveyor<'_> {
         Ok(())
     }
 
+    fn tables(&mut self, import: &mut Import<'_>, path: &str, bytes: u64) -> Result<(), PlanError> {
+        let tables = match csv_table::tables(&mut import.origin(), path) {
+            Ok(tables) => tables,
+            Err(error) => return self.outcome(import, path, None, bytes, Err(error)),
+        };
+        tables.iter().try_for_each(|table| self.table(import, table, bytes / tables.len() as u64))
+    }
+
     fn table(&mut self, import: &mut Import<'_>, path: &str, bytes: u64) -> Result<(), PlanError> {
         let rows = match import.table(path) {
             Ok(table) => {
@@ -236,13 +247,15 @@ impl Surveyor<'_> {
                 let at = Some(self.survey.found.len());
                 let loss = |what| (at, Loss { path: path.to_owned(), what });
                 self.survey.losses.extend(draft.losses.into_iter().map(loss));
-                let file_ms = import.library.entries.get(path).and_then(|file| file.modified_ms);
+                let file = split_sheet(path).map_or(path, |(file, _)| file);
+                let file_ms = import.library.entries.get(file).and_then(|file| file.modified_ms);
                 let file_ms = file_ms.and_then(|time_ms| i64::try_from(time_ms).ok());
                 What::Item(Item {
                     content_hash: content_hash(&draft.collection, &draft.fields),
                     name: draft.original_id,
                     twin: draft.twin,
                     has_weak_id: draft.has_weak_id,
+                    is_deleted: draft.is_deleted,
                     former: draft.former,
                     replaces: draft.replaces,
                     revision: draft.revision,
@@ -253,7 +266,10 @@ impl Surveyor<'_> {
                 })
             }
             Err(ItemError::Skipped(reason)) => What::Other(Action::Skip(reason)),
-            Err(error) => What::Other(Action::Fail(error.chain())),
+            Err(error) => What::Other(Action::Fail(match advice(path) {
+                Some(advice) => format!("{}: {advice}", error.chain()),
+                None => error.chain(),
+            })),
         };
         self.add(Found { path: path.to_owned(), row, bytes, what })
     }
@@ -335,6 +351,9 @@ fn leftover_reason(import: &Import<'_>, path: &str) -> Option<SkipReason> {
             "the profile is not imported, because it can contain your private key",
         ),
         Importer::Keep | Importer::Markdown | Importer::Notion => SkipReason::NotReferenced,
+        Importer::Csv | Importer::Mbox => {
+            advice(path).map_or(SkipReason::OtherKind, SkipReason::Unsupported)
+        }
         _ => SkipReason::OtherKind,
     })
 }

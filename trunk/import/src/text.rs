@@ -82,7 +82,7 @@ fn guess(bytes: &[u8]) -> Result<Decoded, ItemError> {
     text_or_junk(text, Some(LossKind::Encoding { encoding: WINDOWS_1252.name() }))
 }
 
-fn is_mostly_utf8(bytes: &[u8]) -> bool {
+pub(crate) fn is_mostly_utf8(bytes: &[u8]) -> bool {
     let invalid: usize = bytes.utf8_chunks().map(|chunk| chunk.invalid().len()).sum();
     invalid * 3 <= bytes.iter().filter(|byte| !byte.is_ascii()).count()
 }

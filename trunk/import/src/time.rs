@@ -1,8 +1,10 @@
 //! Times as people write them in front matter, turned into microseconds since 1970.
 
 mod informal;
+mod zones;
 
 pub(crate) use informal::{DateError, from_epoch, parse_informal};
+pub(crate) use zones::zone_offset;
 
 use jiff::SignedDuration;
 use jiff::civil::{Date, DateTime};

@@ -194,6 +194,7 @@ mod tests {
                 content_hash: hash(text),
                 changed_ms: None,
                 has_weak_id: false,
+                is_deleted: false,
                 former: None,
                 replaces: Vec::new(),
                 revision: None,

@@ -34,7 +34,7 @@ pub(crate) enum ImportCommand {
     Markdown(SourceArgs),
     /// Google Keep notes from Google Takeout.
     Keep(SourceArgs),
-    /// CSV or TSV tables.
+    /// CSV or TSV tables, or Excel workbooks (.xlsx).
     Csv(TableArgs),
     /// JSON arrays or JSON Lines.
     Json(RowArgs),

@@ -1,6 +1,7 @@
 //! Column types. A column becomes numbers or booleans only if all its cells agree and no digits are
 //! lost. A column that narrowly misses is reported.
 
+use super::sheet::{CellType, LINE_BREAK};
 use super::write::unescape_formula;
 use crate::field::Field;
 use crate::item::LossKind;
@@ -24,6 +25,7 @@ pub(super) struct Profile {
     table_format: Option<ColumnType>,
     name: String,
     order: Option<DateOrder>,
+    is_sheet: bool,
     cells: u64,
     booleans: u64,
     dates: u64,
@@ -52,6 +54,8 @@ struct Numbers {
 pub(super) struct Typed {
     pub(super) column: Column,
     kind: ColumnType,
+    /// Whether the types of a sheet's cells apply instead of `kind`.
+    uses_cell_types: bool,
     has_fractions: bool,
     order: Option<DateOrder>,
 }
@@ -72,8 +76,8 @@ impl Numbers {
 }
 
 impl Profile {
-    pub(super) fn new(name: &str, order: Option<DateOrder>) -> Self {
-        Self { name: name.to_owned(), order, ..Self::default() }
+    pub(super) fn new(name: &str, order: Option<DateOrder>, is_sheet: bool) -> Self {
+        Self { name: name.to_owned(), order, is_sheet, ..Self::default() }
     }
 
     pub(super) fn add(&mut self, cell: &str, line: u64) {
@@ -119,12 +123,14 @@ impl Profile {
             losses.retain(|loss| !matches!(loss, LossKind::Renamed { to, .. } if *to == self.name));
             return None;
         }
-        let kind = self.stated.unwrap_or_else(|| {
-            let (kind, doubt) = self.detect(delimiter);
-            let warning = |doubt| format!("column {:?} {doubt} (see --column-type)", self.name);
-            losses.extend(doubt.map(warning).map(LossKind::Assumed));
-            kind
-        });
+        let uses_cell_types = self.is_sheet && self.stated.is_none() && self.dates < self.cells;
+        let kind =
+            self.stated.or(uses_cell_types.then_some(ColumnType::Text)).unwrap_or_else(|| {
+                let (kind, doubt) = self.detect(delimiter);
+                let warning = |doubt| format!("column {:?} {doubt} (see --column-type)", self.name);
+                losses.extend(doubt.map(warning).map(LossKind::Assumed));
+                kind
+            });
         let numbers = if kind == ColumnType::DecimalComma { self.comma } else { self.point };
         let format = match (kind, self.first.as_str()) {
             (ColumnType::Boolean, "TRUE" | "FALSE") => "TRUE".to_owned(),
@@ -137,6 +143,7 @@ impl Profile {
         Some(Typed {
             column: Column { name: self.name, format },
             kind,
+            uses_cell_types,
             has_fractions: numbers.has_fractions,
             order: self.order,
         })
@@ -194,6 +201,22 @@ impl Typed {
             losses.push(LossKind::Assumed(message));
             text(cell)
         })
+    }
+
+    /// Converts a cell of a sheet, which keeps its `own` type unless an option sets another.
+    pub(super) fn sheet_value(
+        &self,
+        cell: &str,
+        own: CellType,
+        line: u64,
+        losses: &mut Vec<LossKind>,
+    ) -> Field {
+        let cell = cell.replace(LINE_BREAK, "\n");
+        let is_number = own == CellType::Number && self.kind == ColumnType::DecimalComma;
+        match self.uses_cell_types || is_number {
+            true => own.value(&cell, self.has_fractions),
+            false => self.value(&cell, line, losses),
+        }
     }
 
     fn number(&self, cell: &str, mark: char) -> Result<Field, String> {

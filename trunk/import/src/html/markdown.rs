@@ -4,6 +4,9 @@
 use htmd::HtmlToMarkdown;
 use htmd::options::{BulletListMarker, NestingDepthLimit, Options};
 
+use super::styles::{self, INDENT, Style};
+use super::tables::Tables;
+use super::text::is_block;
 use super::{Tag, Token, content, escape, plain_text, tokens};
 use crate::item::LossKind;
 
@@ -19,7 +22,7 @@ pub(crate) fn to_markdown(input: Vec<Token>, losses: &mut Vec<LossKind>) -> Stri
     if input.iter().any(|token| matches!(token, Token::Start(tag) if has_visual_style(tag))) {
         losses.push(LossKind::Omitted("colors, highlights and underlines".to_owned()));
     }
-    let html = standardize(input);
+    let html = standardize(input, losses);
     let options = Options {
         bullet_list_marker: BulletListMarker::Dash,
         ul_bullet_spacing: 1,
@@ -46,28 +49,28 @@ pub(crate) fn to_markdown(input: Vec<Token>, losses: &mut Vec<LossKind>) -> Stri
             line.replace(&format!("{mark} "), mark).replace(mark, text)
         })
     };
-    markdown.lines().map(line).collect()
+    styles::resolve(&markdown).lines().map(line).collect()
 }
 
 fn has_visual_style(tag: &Tag) -> bool {
     let style = tag.attribute("style");
-    matches!(tag.name.as_str(), "u" | "mark")
+    matches!(tag.name.as_str(), "u" | "ins" | "mark")
+        || tag.name == "font" && (style.contains("color") || tag.attributes.contains_key("color"))
         || tag.name == "span" && (style.contains("color") || style.contains("underline"))
 }
 
-fn standardize(input: Vec<Token>) -> String {
+fn standardize(input: Vec<Token>, losses: &mut Vec<LossKind>) -> String {
     let (mut writer, mut input) = (Writer::default(), input.into_iter());
     while let Some(token) = input.next() {
         match token {
             Token::Start(tag) => writer.start(&tag, &mut input),
             Token::End(name) => writer.end(&name),
-            Token::Text(text) => {
-                if !text.trim().is_empty() {
-                    writer.flush_checkbox();
-                }
-                writer.out += &escape(&text);
-            }
+            Token::Text(text) => writer.text(&escape(&text)),
         }
+    }
+    losses.extend(writer.tables.losses());
+    if writer.out.contains(INDENT) {
+        losses.push(LossKind::Assumed("indents were converted to leading spaces".to_owned()));
     }
     writer.out
 }
@@ -77,15 +80,43 @@ struct Writer {
     out: String,
     /// A checkbox that belongs before the next text.
     checkbox: &'static str,
-    /// Markdown tables need a header, so the first row becomes one.
-    is_first_row: bool,
-    /// The end tag for each open `span`.
-    spans: Vec<&'static str>,
+    /// Whether the current line has content, and so has been indented.
+    is_inside_line: bool,
+    tables: Tables,
+    open: Vec<Open>,
+}
+
+/// An element whose end tag is still to come.
+struct Open {
+    name: String,
+    style: Style,
+    /// The end tags of the emphasis that a `span` became.
+    emphasis: &'static str,
 }
 
 impl Writer {
     fn flush_checkbox(&mut self) {
         self.out += std::mem::take(&mut self.checkbox);
+    }
+
+    fn style(&self) -> Style {
+        self.open.last().map(|open| open.style).unwrap_or_default()
+    }
+
+    /// Writes what precedes the first content of a line.
+    fn begin_line(&mut self) {
+        self.flush_checkbox();
+        if !std::mem::replace(&mut self.is_inside_line, true) {
+            let style = self.style();
+            self.out.extend(style.indentation());
+        }
+    }
+
+    fn text(&mut self, html: &str) {
+        if !html.trim().is_empty() {
+            self.begin_line();
+        }
+        self.style().write(html, &mut self.out);
     }
 
     fn start(&mut self, tag: &Tag, input: &mut dyn Iterator<Item = Token>) {
@@ -113,56 +144,81 @@ impl Writer {
                 let tex = escape(&plain_text(source.nth(1)));
                 self.out += &format!("<span class=\"math math-inline\">{tex}</span>");
             }
-            "span" if !tag.is_self_closing => {
-                let is_bold = style.contains("weight:bold") || style.contains("weight:700");
-                let (open, close) = match (is_bold, style.contains("italic")) {
-                    (true, true) => ("<b><i>", "</i></b>"),
-                    (true, false) => ("<b>", "</b>"),
-                    (false, true) => ("<i>", "</i>"),
-                    (false, false) => ("", ""),
-                };
-                self.flush_checkbox();
-                self.out += open;
-                self.spans.push(close);
-            }
-            "td" if self.is_first_row => self.out += "<th>",
-            "s" | "del" | "strike" => {
-                self.flush_checkbox();
-                self.out += "~~";
+            // Marks inside code would be literal text.
+            "code" if self.style().is_struck_prose() => {
+                self.text(&format!("<code>{}</code>", escape(&plain_text(content(tag, input)))));
             }
             name => {
-                self.is_first_row |= name == "table";
                 if name == "li" && style.contains("-en-checked:") {
                     self.checkbox = mark(style.contains("-en-checked:true"));
                 } else if !matches!(name, "div" | "p") {
                     self.flush_checkbox();
                 }
-                self.out += &format!("<{name}");
-                for key in ["href", "src", "alt", "class", "start"]
-                    .into_iter()
-                    .filter(|key| tag.attributes.contains_key(*key))
-                {
-                    self.out += &format!(" {key}=\"{}\"", escape(tag.attribute(key)));
-                }
-                self.out.push('>');
-                if tag.is_self_closing && name != "br" {
-                    self.end(name);
-                }
+                self.element(tag);
+            }
+        }
+    }
+
+    fn element(&mut self, tag: &Tag) {
+        let (name, (opening, emphasis)) = (tag.name.as_str(), emphasis(tag));
+        if name == "br" || is_block(name) {
+            self.is_inside_line = false;
+        } else if !opening.is_empty()
+            || ["a", "b", "strong", "i", "em", "code", "img"].contains(&name)
+        {
+            self.begin_line();
+        }
+        if let Some(html) = self.tables.start(tag) {
+            self.out += &html;
+        } else if is_style_only(name) {
+            self.out += opening;
+        } else {
+            self.out += &format!("<{name}");
+            let kept = ["href", "src", "alt", "class", "start"];
+            for key in kept.into_iter().filter(|key| tag.attributes.contains_key(*key)) {
+                self.out += &format!(" {key}=\"{}\"", escape(tag.attribute(key)));
+            }
+            self.out.push('>');
+        }
+        if !["br", "hr", "img", "col", "input", "wbr"].contains(&name) {
+            let style = self.style().inside(tag);
+            self.open.push(Open { name: name.to_owned(), style, emphasis });
+            if tag.is_self_closing {
+                self.end(name);
             }
         }
     }
 
     fn end(&mut self, name: &str) {
-        match name {
-            // Evernote puts a sublist after its item. Leaving the item open nests the list.
-            "li" => self.flush_checkbox(),
-            "span" => self.out += self.spans.pop().unwrap_or_default(),
-            "s" | "del" | "strike" => self.out += "~~",
-            "td" if self.is_first_row => self.out += "</th>",
-            _ => {
-                self.is_first_row &= name != "tr";
-                self.out += &format!("</{name}>");
-            }
+        if let Some(inner) = self.open.iter().rev().take(DEPTH_MAX).position(|it| it.name == name) {
+            let closed = self.open.drain(self.open.len() - inner - 1..);
+            self.out.extend(closed.rev().map(|open| open.emphasis));
         }
+        self.is_inside_line &= !is_block(name);
+        if matches!(name, "li" | "td" | "th") {
+            self.flush_checkbox();
+        }
+        match self.tables.end(name) {
+            Some(html) => self.out += html,
+            // Evernote puts a sublist after its item. Leaving the item open nests the list.
+            None if name == "li" || is_style_only(name) => {}
+            None => self.out += &format!("</{name}>"),
+        }
+    }
+}
+
+fn is_style_only(name: &str) -> bool {
+    matches!(name, "span" | "font" | "u" | "mark" | "s" | "del" | "strike" | "sup" | "sub")
+}
+
+/// The tags for the bold and italic style of a `span`.
+fn emphasis(tag: &Tag) -> (&'static str, &'static str) {
+    let is_bold = ["bold", "700"].iter().any(|it| tag.style("font-weight").starts_with(it));
+    match (is_bold, tag.attribute("style").contains("italic")) {
+        _ if !is_style_only(&tag.name) => ("", ""),
+        (true, true) => ("<b><i>", "</i></b>"),
+        (true, false) => ("<b>", "</b>"),
+        (false, true) => ("<i>", "</i>"),
+        (false, false) => ("", ""),
     }
 }

@@ -2,7 +2,7 @@
 
 use jiff::civil::DateTime;
 
-use super::{SECOND, clock_micros, from_civil, from_utc, offset_micros, parse};
+use super::{SECOND, clock_micros, from_civil, from_utc, offset_micros, parse, zone_offset};
 use crate::options::DateOrder;
 
 const MONTHS: &str =
@@ -37,9 +37,11 @@ pub(crate) fn parse_informal(text: &str, order: Option<DateOrder>) -> Result<i64
     if let Some(micros) = parse(text).or_else(|| compact(text)) {
         return Ok(micros);
     }
-    // JavaScript appends the zone's name in parentheses.
-    let lower = text.split(" (").next().unwrap_or(text).to_lowercase().replace(".m.", "m");
-    let (date, clock) = split_clock(&lower).ok_or(DateError::Unrecognized)?;
+    // JavaScript and Notion append the zone in parentheses.
+    let (text, zone) = text.split_once(" (").unwrap_or((text, ""));
+    let zone = zone.split(')').next().and_then(zone_offset).unwrap_or(0);
+    let lower = text.to_lowercase().replace(".m.", "m");
+    let (date, clock) = split_clock(&lower, zone).ok_or(DateError::Unrecognized)?;
     let days = readings(&date, order).ok_or(DateError::Unrecognized)?;
     let micros = match days[..] {
         [day] => day + clock,
@@ -59,7 +61,8 @@ fn compact(text: &str) -> Option<i64> {
 }
 
 /// Removes the time of day and its offset. Returns the rest, and microseconds after UTC midnight.
-fn split_clock(text: &str) -> Option<(String, i64)> {
+/// The offset `zone` applies if the text has none.
+fn split_clock(text: &str, zone: i64) -> Option<(String, i64)> {
     let Some((before, after)) = text.split_once(':') else { return Some((text.to_owned(), 0)) };
     let date = before.trim_end_matches(|letter: char| letter.is_ascii_digit());
     let mut hour: u8 = before[date.len()..].parse().ok()?;
@@ -72,12 +75,14 @@ fn split_clock(text: &str) -> Option<(String, i64)> {
             (hour, rest) = (hour % 12 + added, tail.trim_start());
         }
     }
+    let has_zone = ["+", "-", "z", "gmt", "utc"].iter().any(|it| rest.starts_with(it));
     let rest = rest.trim_start_matches("gmt").trim_start_matches("utc");
     let (offset, rest) = match rest.starts_with(['+', '-']) {
         true => rest.split_once(' ').unwrap_or((rest, "")),
         false => ("", rest),
     };
-    let micros = clock_micros(&format!("{hour:02}:{minutes}"))? - offset_micros(offset)?;
+    let offset = if has_zone { offset_micros(offset)? } else { zone };
+    let micros = clock_micros(&format!("{hour:02}:{minutes}"))? - offset;
     Some((format!("{date} {rest}"), micros))
 }
 
@@ -135,6 +140,8 @@ mod tests {
             "Wed Mar 24 23:00:00 +0100 2021",
             "Wed Mar 24 2021 23:00:00 GMT+0100 (CET)",
             "2021-03-24 22:00:00 UTC",
+            "March 25, 2021 3:30 AM (GMT+5:30)",
+            "March 24, 2021 3:00 PM (PDT)",
             "2021年3月24日 22:00",
             "202103242200",
             "20210324T220000Z",

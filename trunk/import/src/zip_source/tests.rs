@@ -144,7 +144,7 @@ fn every_hostile_entry_is_refused_with_its_reason() {
         "nul\u{fffd}: name contains a control character".to_owned(),
         "pipe: not a regular file".to_owned(),
         "same/x: name occurs more than once".to_owned(),
-        "secret: encrypted entry".to_owned(),
+        format!("secret: {}", Refusal::Encrypted),
         "twice: name occurs more than once".to_owned(),
     ];
     assert_eq!(listing(&source), expected);
@@ -155,7 +155,7 @@ fn every_hostile_entry_is_refused_with_its_reason() {
 #[test]
 fn a_bomb_that_admits_its_size_is_refused_when_listed() {
     let source = open(deflated("bomb", &vec![0; 8 << 20]));
-    assert_eq!(listing(&source), ["bomb: compression ratio is too high: possible zip bomb"]);
+    assert_eq!(listing(&source), [format!("bomb: {}", Refusal::Bomb)]);
 }
 
 #[test]

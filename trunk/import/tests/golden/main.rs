@@ -7,7 +7,13 @@ mod contacts;
 mod events;
 mod exports;
 mod formats;
+mod json;
+mod mail;
 mod notes;
+mod posts;
+mod refusals;
+mod rich_text;
+mod sheets;
 mod support;
 mod tables;
 

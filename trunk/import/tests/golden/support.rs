@@ -20,6 +20,12 @@ impl Run {
         Self::with(source, importer, Options::default(), &Earlier::default())
     }
 
+    /// Imports a case with the detected importer.
+    pub fn auto(name: &str) -> Self {
+        let source = case(name);
+        Self::new(&*source, rhizome_import::detect(&*source).unwrap().unwrap())
+    }
+
     pub fn with(
         source: &dyn Source,
         importer: Importer,

@@ -156,8 +156,9 @@ impl Job {
             let Some(detected) =
                 rhizome_import::detect(&*source).map_err(|error| failed(&error))?
             else {
-                let message =
-                    format!("cannot import {}: no supported format found", self.path.display());
+                let cause = rhizome_import::undetected_cause(&*source);
+                let cause = cause.map_err(|error| failed(&error))?;
+                let message = format!("cannot import {}: {cause}", self.path.display());
                 return Err(
                     ApiError::new(Problem::IMPORT_SOURCE, message).hint("rhizome import --help")
                 );

@@ -120,7 +120,11 @@ impl Origins {
             let end = ["#id=", "#row="].iter().filter_map(|mark| id.find(mark)).min();
             let file = id.get(..end.unwrap_or(id.len())).unwrap_or(id);
             let file = file.rsplit('/').next().unwrap_or(file);
-            self.tables.insert(collection.to_owned(), file.to_owned());
+            let file = match rhizome_import::split_sheet(file) {
+                Some(_) => format!("{}.csv", Importer::Csv.collection(file)),
+                None => file.to_owned(),
+            };
+            self.tables.insert(collection.to_owned(), file);
             return;
         }
         let key = format!("{}:{}", text("source"), text("scope"));

@@ -1,7 +1,9 @@
 //! Opens a path as a source: a folder, a single file, or a zip, tar or tgz archive.
 
 use super::folder::FolderSource;
-use rhizome_import::{Source, Unpacked, ZIP_RATIO_MAX, ZipSource, is_zip_of_parts};
+use rhizome_import::{
+    Source, Unpacked, ZIP_RATIO_MAX, ZipSource, is_zip_of_parts, is_zipped_document,
+};
 use std::fs::File;
 use std::io::{self, BufReader, Read};
 use std::path::Path;
@@ -27,15 +29,25 @@ pub fn open(path: &Path, encoding: Option<&str>, scratch: &Path) -> io::Result<B
     if head.starts_with(&[0x1f, 0x8b])
         || matches!(head.get(257..264), Some(b"ustar\x000" | b"ustar  ")) && head.contains(&0)
     {
-        let tar = Unpacked::tar(BufReader::new(File::open(path)?), storage()?, bytes_max()?)?;
+        let tar = Unpacked::tar(BufReader::new(File::open(path)?), storage()?, bytes_max()?);
+        let tar = tar.map_err(|error| match archive_stem(path) {
+            Some(_) => error,
+            None => {
+                io::Error::other(format!("not a readable tar archive; unpack it first ({error})"))
+            }
+        })?;
         return Ok(Box::new(tar.unwrapped(&name)));
     }
     // A zip starts with its first entry, or with its end record if it is empty.
-    if !head.starts_with(b"PK\x03\x04") && !head.starts_with(b"PK\x05\x06") {
+    let is_zip = head.starts_with(b"PK\x03\x04") || head.starts_with(b"PK\x05\x06");
+    if !is_zip || is_zipped_document(&path.to_string_lossy()) {
         return Ok(Box::new(FolderSource::new(path)));
     }
     let zip =
         ZipSource::open_with_encoding(File::open(path)?, encoding).map_err(io::Error::other)?;
+    if archive_stem(path).is_none() && zip.reader("xl/workbook.xml").is_ok() {
+        return Ok(Box::new(FolderSource::new(path)));
+    }
     if is_zip_of_parts(&zip) {
         return Ok(Box::new(Unpacked::parts(&zip, &storage, bytes_max()?)?));
     }
