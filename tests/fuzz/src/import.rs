@@ -1,7 +1,13 @@
 //! Reads the bytes as a file of each import format.
 
-use rhizome_import::{Earlier, Import, Importer, MemorySource, Options};
+use rhizome_import::{Earlier, Import, Importer, MemorySource, Options, detect};
+use std::io::{Cursor, Write};
 use std::ops::ControlFlow;
+use zip::write::SimpleFileOptions;
+use zip::{CompressionMethod, ZipArchive, ZipWriter};
+
+const WORKBOOK: &[u8] = include_bytes!("../corpus/import/shop.xlsx");
+const SHEET: &str = "xl/worksheets/sheet1.xml";
 
 /// Every item that planning accepts must be readable. Returns how many formats found items,
 /// not counting Markdown and Notion, which accept any text.
@@ -9,14 +15,41 @@ pub fn run(bytes: &[u8]) -> u32 {
     let source = MemorySource::new().with(&format!("page {:032}.html", 0), bytes);
     let mut formats = 0;
     for importer in Importer::ALL {
-        let mut import = Import::open(&source, importer, Options::default()).expect("one file");
-        let Ok(survey) = import.survey(&mut |_| ControlFlow::Continue(())) else { continue };
-        let plan = survey.plan("", &Earlier::default(), &mut |_| false);
-        for item in plan.items.iter().filter(|item| item.action.writes()) {
-            import.read_item(item).expect("the source has not changed");
-        }
         let accepts_any = matches!(importer, Importer::Markdown | Importer::Notion);
-        formats += u32::from(plan.totals.new > 0 && !accepts_any);
+        formats += u32::from(import(&source, importer) && !accepts_any);
+    }
+    detect(&MemorySource::new().with("a.json", bytes)).expect("one file");
+    import(&MemorySource::new().with("a.jsonl", bytes), Importer::Json);
+    if bytes.starts_with(b"<worksheet") {
+        let workbook = with_sheet(bytes).expect("the sample is a zip file");
+        import(&MemorySource::new().with("a.xlsx", workbook), Importer::Csv);
     }
     formats
+}
+
+/// Returns whether there were items.
+fn import(source: &MemorySource, importer: Importer) -> bool {
+    let mut import = Import::open(source, importer, Options::default()).expect("one file");
+    let Ok(survey) = import.survey(&mut |_| ControlFlow::Continue(())) else { return false };
+    let plan = survey.plan("", &Earlier::default(), &mut |_| false);
+    for item in plan.items.iter().filter(|item| item.action.writes()) {
+        import.read_item(item).expect("the source has not changed");
+    }
+    plan.totals.new > 0
+}
+
+/// The sample workbook with `xml` as its first sheet. A mutated zip file would fail its checksums.
+fn with_sheet(xml: &[u8]) -> zip::result::ZipResult<Vec<u8>> {
+    let mut sample = ZipArchive::new(Cursor::new(WORKBOOK))?;
+    let mut writer = ZipWriter::new(Cursor::new(Vec::new()));
+    for index in 0..sample.len() {
+        let part = sample.by_index_raw(index)?;
+        if part.name_raw() != SHEET.as_bytes() {
+            writer.raw_copy_file(part)?;
+        }
+    }
+    let stored = SimpleFileOptions::default().compression_method(CompressionMethod::Stored);
+    writer.start_file(SHEET, stored)?;
+    writer.write_all(xml)?;
+    Ok(writer.finish()?.into_inner())
 }

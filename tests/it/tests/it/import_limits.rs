@@ -17,6 +17,7 @@ const CASES: &[(&str, &str, &str, u64)] = &[
     ("keep", "big.json", r#"{"isTrashed":false,"textContent":""#, 2 * MIB),
     ("csv", "big.csv", "a,b\n1,2\n", 256 * MIB),
     ("auto", "big.csv", "a,b\n1,2\n", 256 * MIB),
+    ("auto", "big.xlsx", "PK\x03\x04", 64 * MIB),
     ("json", "big.json", r#"[{"a":1},"#, 256 * MIB),
     ("contacts", "big.vcf", "BEGIN:VCARD\n", 256 * MIB),
     ("calendar", "big.ics", "BEGIN:VCALENDAR\n", 256 * MIB),
@@ -24,7 +25,7 @@ const CASES: &[(&str, &str, &str, u64)] = &[
 ];
 
 /// One of the kernel's counters for the pod's process.
-fn counter(pod: &Node, file: &str, name: &str) -> u64 {
+pub fn counter(pod: &Node, file: &str, name: &str) -> u64 {
     let text = fs::read_to_string(format!("/proc/{}/{file}", pod.pid())).unwrap();
     text.split_whitespace().skip_while(|word| *word != name).nth(1).unwrap().parse().unwrap()
 }

@@ -28,6 +28,8 @@ mod full;
 mod heard;
 #[cfg(target_os = "linux")]
 mod import_limits;
+#[cfg(target_os = "linux")]
+mod import_scale;
 mod index_lost;
 #[cfg(target_os = "linux")]
 mod install;
