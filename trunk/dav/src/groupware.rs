@@ -1,0 +1,129 @@
+//! CardDAV (RFC 6352) and CalDAV (RFC 4791) over the collections `contacts` and `events`.
+//!
+//! - Syntax: `target` (URLs), `xml`, `request`, `conditions`, `multistatus`, `failure`
+//! - Queries: `filter`, `occurrences`
+//! - Documents as resources: `resource`, `mapping`, `calendar`, `catalog`, `change_log`
+//! - Methods: `objects`, `collections`, `properties`, `reports`; they do their I/O through `store`
+//!
+//! `docs/format/contacts-calendars.md` specifies what is stored.
+
+mod calendar;
+mod catalog;
+mod change_log;
+mod collections;
+mod conditions;
+mod failure;
+mod filter;
+mod mapping;
+mod multistatus;
+mod objects;
+mod occurrences;
+mod properties;
+mod reports;
+mod request;
+mod resource;
+mod store;
+mod target;
+#[cfg(test)]
+mod tests;
+mod xml;
+
+pub use request::fuzz_request;
+pub(crate) use store::State;
+
+use crate::Session;
+use axum::body::{Body, Bytes};
+use axum::extract::Request;
+use axum::http::request::Parts;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
+use failure::{Failure, Result};
+use http_body_util::{BodyExt, LengthLimitError, Limited};
+use store::Store;
+use target::Target;
+
+pub(crate) const ADDRESS_BOOK_PATH: &str = "/dav/contacts/default/";
+pub(crate) const CALENDAR_PATH: &str = "/dav/calendars/default/";
+
+const RESOURCE_BYTES_MAX: usize = 10 << 20;
+const XML_BYTES_MAX: usize = 1 << 20;
+
+const COMPLIANCE: &str = "1, 3, extended-mkcol, addressbook, calendar-access";
+const ALLOW: &str =
+    "OPTIONS, GET, HEAD, PUT, DELETE, MOVE, PROPFIND, PROPPATCH, REPORT, MKCOL, MKCALENDAR";
+
+/// Answers an authenticated request.
+pub(crate) async fn handle(state: &State, session: &Session, request: Request) -> Response {
+    let (head, body) = request.into_parts();
+    let response = async {
+        let target = Target::parse(head.uri.path()).ok_or_else(Failure::not_found)?;
+        let reads = ["OPTIONS", "GET", "HEAD", "PROPFIND", "REPORT"];
+        let is_write = !reads.contains(&head.method.as_str());
+        if target.kind().is_some_and(|kind| !kind.is_granted(session, is_write)) {
+            return Err(Failure::condition("D:need-privileges"));
+        }
+        let limit = if head.method == "PUT" { RESOURCE_BYTES_MAX } else { XML_BYTES_MAX };
+        let body = read_body(body, limit).await?;
+        session.check_current()?;
+        // Without an await, a client that disconnects cannot release the lock during a write.
+        tokio::task::block_in_place(|| {
+            let store = target.kind().map(|kind| Store::open(state, session, kind)).transpose()?;
+            if is_write && store.as_ref().is_some_and(|store| !store.is_writable) {
+                return Err(Failure::condition("D:need-privileges"));
+            }
+            dispatch(session, store.as_ref(), &target, &head, &body)
+        })
+    };
+    let response = response.await.unwrap_or_else(IntoResponse::into_response);
+    ([("dav", COMPLIANCE), ("allow", ALLOW)], response).into_response()
+}
+
+fn dispatch(
+    session: &Session,
+    store: Option<&Store>,
+    target: &Target,
+    Parts { method, headers, .. }: &Parts,
+    body: &[u8],
+) -> Result<Response> {
+    match (method.as_str(), store, target) {
+        ("OPTIONS", ..) => Ok(StatusCode::OK.into_response()),
+        ("PROPFIND", ..) => properties::find(session, store, target, headers, body),
+        ("PROPPATCH", ..) => collections::patch(store, target, body),
+        ("REPORT", ..) => reports::run(session, store, target, body),
+        ("MKCALENDAR" | "MKCOL", ..) => collections::create(store, target, method == "MKCOL", body),
+        ("GET" | "HEAD", Some(store), Target::Object(_, at)) => objects::get(store, at, headers),
+        ("PUT", Some(store), Target::Object(_, at)) => objects::put(store, at, headers, body),
+        ("DELETE", Some(store), Target::Object(_, at)) => objects::delete(store, at, headers),
+        ("MOVE", Some(store), Target::Object(_, at)) => objects::relocate(store, at, headers),
+        ("DELETE", Some(store), Target::Collection(_, id)) => {
+            collections::delete(store, id, headers)
+        }
+        ("GET" | "HEAD", ..) => {
+            if let (Some(store), Target::Collection(_, id)) = (store, target) {
+                store.lock()?.calendar(id)?.ok_or_else(Failure::not_found)?;
+            }
+            Ok("Enter this address in a contacts or calendar program.\n".into_response())
+        }
+        _ => Err(Failure::plain(StatusCode::METHOD_NOT_ALLOWED, "method not allowed at this URL")),
+    }
+}
+
+async fn read_body(body: Body, limit: usize) -> Result<Bytes> {
+    match Limited::new(body, limit).collect().await {
+        Ok(body) => Ok(body.to_bytes()),
+        Err(error) if error.is::<LengthLimitError>() => Err(Failure::plain(
+            StatusCode::PAYLOAD_TOO_LARGE,
+            format!("request body exceeds {} MiB", limit >> 20),
+        )),
+        Err(error) => Err(Failure::bad_request(format!("cannot read the request body: {error}"))),
+    }
+}
+
+fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok()
+}
+
+/// The first 128 bits of the SHA-256 of `bytes`, in hex.
+fn digest(bytes: impl AsRef<[u8]>) -> String {
+    data_encoding::HEXLOWER.encode(&<sha2::Sha256 as sha2::Digest>::digest(bytes)[..16])
+}

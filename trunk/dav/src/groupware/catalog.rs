@@ -1,0 +1,163 @@
+//! An in-memory index of resources by location and by UID. It holds no contents, and an update
+//! costs time only for the documents that changed.
+
+use super::digest;
+use super::failure::Result;
+use super::resource::{CALENDAR, Document, HREF, Resource, Version, recurrence_id};
+use super::target::{Kind, Location, is_segment};
+use rhizome_schema::DocPath;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
+
+/// Returns those of the documents that exist.
+pub(super) type Read<'a> = &'a dyn Fn(&[DocPath]) -> Result<Vec<Document>>;
+
+/// A collection id and a UID.
+type Key = (String, String);
+
+pub(super) struct Catalog {
+    kind: Kind,
+    keys: HashMap<DocPath, Key>,
+    groups: HashMap<Key, Group>,
+    outdated: BTreeSet<Key>,
+    /// The resources that want each location, sorted. There are several only if devices used one
+    /// name concurrently; all but the first then get a prefix.
+    claims: BTreeMap<Location, Vec<Arc<Entry>>>,
+}
+
+#[derive(Default)]
+struct Group {
+    paths: Vec<DocPath>,
+    claims: Vec<(Location, Arc<Entry>)>,
+}
+
+/// One resource.
+#[derive(Debug)]
+pub(super) struct Entry {
+    pub uid: String,
+    /// Never empty.
+    pub paths: Vec<DocPath>,
+    pub version: Version,
+    pub calendar_name: Option<String>,
+}
+
+impl Catalog {
+    pub fn new(kind: Kind) -> Self {
+        let (keys, groups, outdated, claims) = Default::default();
+        Self { kind, keys, groups, outdated, claims }
+    }
+
+    /// Notes a changed or deleted document. Call [`Self::settle`] before the next lookup.
+    pub fn note(&mut self, path: &DocPath, document: Option<&Document>) {
+        if let Some(key) = self.keys.remove(path) {
+            self.groups.entry(key.clone()).or_default().paths.retain(|it| it != path);
+            self.outdated.insert(key);
+        }
+        if let Some(document) = document {
+            let key = (document.collection(self.kind), document.uid().to_owned());
+            self.groups.entry(key.clone()).or_default().paths.push(path.clone());
+            self.keys.insert(path.clone(), key.clone());
+            self.outdated.insert(key);
+        }
+    }
+
+    /// Rebuilds the entries of the noted documents, and returns the locations that may have
+    /// changed. After an error, the catalog must be replaced.
+    pub fn settle(&mut self, read: Read<'_>) -> Result<BTreeSet<Location>> {
+        let mut touched = BTreeSet::new();
+        while let Some(key) = self.outdated.pop_first() {
+            let mut group = self.groups.remove(&key).unwrap_or_default();
+            for (at, entry) in group.claims.drain(..) {
+                self.edit(&at, &mut touched, |all| all.retain(|it| !Arc::ptr_eq(it, &entry)));
+            }
+            let resources = resources(self.kind, &key.1, read(&group.paths)?);
+            for (at, entry) in resources.iter().filter_map(|it| claim(&key.0, it)) {
+                self.edit(&at, &mut touched, |all| all.push(Arc::clone(&entry)));
+                group.claims.push((at, entry));
+            }
+            if !group.paths.is_empty() {
+                self.groups.insert(key, group);
+            }
+        }
+        Ok(touched)
+    }
+
+    pub fn get(&self, at: &Location) -> Option<Arc<Entry>> {
+        if let Some(all) = self.claims.get(at) {
+            return all.first().cloned();
+        }
+        let wanted = Location::new(&at.collection, at.name.split_once('~')?.1);
+        located(&wanted, self.claims.get(&wanted)?).find(|it| it.0 == *at).map(|it| it.1)
+    }
+
+    pub fn list<'a>(&'a self, id: &'a str) -> impl Iterator<Item = (Location, Arc<Entry>)> {
+        let from = self.claims.range(Location::new(id, "")..);
+        from.take_while(move |it| it.0.collection == id).flat_map(|(at, all)| located(at, all))
+    }
+
+    /// Where a collection has this UID.
+    pub fn find(&self, collection: &str, uid: &str) -> Option<Location> {
+        let group = self.groups.get(&(collection.to_owned(), uid.to_owned()))?;
+        let (wanted, entry) = group.claims.first()?;
+        located(wanted, self.claims.get(wanted)?)
+            .find(|it| Arc::ptr_eq(&it.1, entry))
+            .map(|it| it.0)
+    }
+
+    /// The ids of the collections that are not empty.
+    pub fn collections(&self) -> BTreeSet<&str> {
+        self.claims.keys().map(|at| at.collection.as_str()).collect()
+    }
+
+    fn edit(
+        &mut self,
+        at: &Location,
+        touched: &mut BTreeSet<Location>,
+        edit: impl FnOnce(&mut Vec<Arc<Entry>>),
+    ) {
+        let mut all = self.claims.remove(at).unwrap_or_default();
+        touched.extend(located(at, &all).map(|it| it.0));
+        edit(&mut all);
+        all.sort_by(|one, other| one.paths[0].id().cmp(other.paths[0].id()));
+        touched.extend(located(at, &all).map(|it| it.0));
+        if !all.is_empty() {
+            self.claims.insert(at.clone(), all);
+        }
+    }
+}
+
+fn located(wanted: &Location, all: &[Arc<Entry>]) -> impl Iterator<Item = (Location, Arc<Entry>)> {
+    all.iter().enumerate().map(|(rank, entry)| {
+        let mut at = wanted.clone();
+        if rank > 0 {
+            at.name = format!("{}~{}", digest(entry.paths[0].id()), at.name);
+        }
+        (at, Arc::clone(entry))
+    })
+}
+
+/// Unrelated imported items can share a UID such as `1`. A resource has one document per
+/// occurrence, so each further document becomes its own resource, with its id as the UID.
+fn resources(kind: Kind, uid: &str, mut documents: Vec<Document>) -> Vec<Resource> {
+    documents.sort_by_cached_key(|it| (it.text(HREF).is_none(), it.path.id().to_owned()));
+    let mut seen = BTreeSet::new();
+    let (own, others): (Vec<_>, Vec<_>) = documents
+        .into_iter()
+        .partition(|it| seen.insert(kind.pick(None, recurrence_id(&it.fields))));
+    let others = others.iter().map(|it| Resource::new(kind, it.path.id(), vec![it.clone()]));
+    [Resource::new(kind, uid, own)].into_iter().chain(others).collect()
+}
+
+fn claim(collection: &str, resource: &Resource) -> Option<(Location, Arc<Entry>)> {
+    let Resource { kind, uid, documents } = resource;
+    let text = |name| documents.iter().find_map(|it| it.text(name)).map(str::to_owned);
+    let name = text(HREF).filter(|name| is_segment(name));
+    let name = name.unwrap_or_else(|| digest(uid) + kind.pick(".vcf", ".ics"));
+    let entry = Entry {
+        uid: uid.clone(),
+        paths: documents.iter().map(|it| it.path.clone()).collect(),
+        version: resource.version()?,
+        calendar_name: kind.pick(None, text(CALENDAR)),
+    };
+    Some((Location::new(collection, &name), Arc::new(entry)))
+}

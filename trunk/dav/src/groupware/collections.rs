@@ -1,0 +1,119 @@
+//! MKCALENDAR, MKCOL, PROPPATCH and DELETE of a calendar.
+
+use super::calendar::{COMPONENT_SET, Calendar};
+use super::conditions;
+use super::failure::{Failure, Result};
+use super::mapping::{mutations, placed};
+use super::multistatus::Multistatus;
+use super::request::Update;
+use super::resource::Document;
+use super::store::{Locked, Store};
+use super::target::{DEFAULT, Kind, Target};
+use super::xml::tag;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
+use rhizome_doc::Mutation;
+
+const RESOURCES_PER_BATCH: usize = 200;
+
+/// Every event repeats its calendar's name.
+const NAME_BYTES_MAX: usize = 1_000;
+
+pub(super) fn create(
+    store: Option<&Store>,
+    target: &Target,
+    is_mkcol: bool,
+    body: &[u8],
+) -> Result<Response> {
+    let mut updates = Update::parse_all(body, if is_mkcol { "D:mkcol" } else { "C:mkcalendar" })?;
+    let misplaced = || Failure::condition("C:calendar-collection-location-ok");
+    let (Some(store), Target::Collection(kind, id)) = (store, target) else {
+        return Err(misplaced());
+    };
+    let mut locked = store.lock_for_write()?;
+    if locked.calendar(id)?.is_some() {
+        return Err(Failure::plain(StatusCode::METHOD_NOT_ALLOWED, "the collection exists"));
+    }
+    let is_calendar = updates.iter().any(|it| it.property.child("C:calendar").is_some());
+    if *kind == Kind::Contacts || is_mkcol && !is_calendar {
+        return Err(Failure::explained("D:valid-resourcetype", "only calendars can be created"));
+    }
+    updates.retain(|it| it.property.name != "D:resourcetype");
+    if !updates.iter().all(|it| is_allowed(it) || it.property.name == COMPONENT_SET) {
+        return Err(Failure::condition("D:cannot-modify-protected-property"));
+    }
+    locked.write(vec![Calendar::new(id, None, None).update(&updates)?.ok_or_else(misplaced)?])?;
+    Ok(StatusCode::CREATED.into_response())
+}
+
+/// Applies all updates or none. Only calendars have writable properties.
+pub(super) fn patch(store: Option<&Store>, target: &Target, body: &[u8]) -> Result<Response> {
+    let updates = Update::parse_all(body, "D:propertyupdate")?;
+    if updates.is_empty() {
+        return Err(Failure::bad_request("no property to update"));
+    }
+    let is_calendar = matches!(target, Target::Collection(Kind::Events, _));
+    let [allowed, refused] = [true, false].map(|wanted| {
+        let group = updates.iter().filter(|it| (is_calendar && is_allowed(it)) == wanted);
+        group.map(|it| tag(&it.property.name, "")).collect::<String>()
+    });
+    let status = match (store, target) {
+        (Some(store), Target::Collection(_, id)) if refused.is_empty() => {
+            update(store, id, &updates)?;
+            StatusCode::OK
+        }
+        _ => StatusCode::FAILED_DEPENDENCY,
+    };
+    let mut response = Multistatus::default();
+    response.properties(&target.href(), &[(status, allowed), (StatusCode::FORBIDDEN, refused)]);
+    Ok(response.finish())
+}
+
+pub(super) fn delete(store: &Store, id: &str, headers: &HeaderMap) -> Result<Response> {
+    if id == DEFAULT {
+        let message = "the address book and the default calendar cannot be deleted";
+        return Err(Failure::plain(StatusCode::FORBIDDEN, message));
+    }
+    let mut locked = store.lock_for_write()?;
+    locked.calendar(id)?.ok_or_else(Failure::not_found)?;
+    conditions::check(headers, Some(&locked.log().token(id)))?;
+    rewrite(store, &mut locked, id, &|_, documents| mutations(documents, &[]))?;
+    locked.write(mutations(&store.read(Calendar::path(id).as_slice())?, &[])?)?;
+    Ok(StatusCode::NO_CONTENT.into_response())
+}
+
+fn update(store: &Store, id: &str, updates: &[Update]) -> Result<()> {
+    let mut locked = store.lock_for_write()?;
+    let old = locked.calendar(id)?.ok_or_else(Failure::not_found)?;
+    let invalid = || Failure::plain(StatusCode::FORBIDDEN, "the calendar has an invalid id");
+    locked.write(vec![old.update(updates)?.ok_or_else(invalid)?])?;
+    let Some(new) = locked.calendar(id)?.filter(|new| new.name != old.name) else { return Ok(()) };
+    // The console and the export read the calendar's name from each event.
+    rewrite(store, &mut locked, id, &|name, all| placed(all, &new.placement(Kind::Events, name)))
+}
+
+/// Writes the mutations that `edit` returns for the name and documents of each resource.
+fn rewrite(
+    store: &Store,
+    locked: &mut Locked<'_>,
+    id: &str,
+    edit: &impl Fn(&str, &[Document]) -> Result<Vec<Mutation>>,
+) -> Result<()> {
+    let resources = Vec::from_iter(locked.catalog().list(id));
+    for chunk in resources.chunks(RESOURCES_PER_BATCH) {
+        let mut batch = Vec::new();
+        for (at, entry) in chunk {
+            batch.extend(edit(&at.name, &store.read(&entry.paths)?)?);
+        }
+        locked.write(batch)?;
+    }
+    Ok(())
+}
+
+fn is_allowed(Update { property, .. }: &Update) -> bool {
+    let protected = ["D:", "CR:", "C:supported-", "C:max-", "C:calendar-home-set", "CS:getctag"];
+    match property.name.as_str() {
+        "D:displayname" => property.text.len() <= NAME_BYTES_MAX,
+        name => !protected.iter().any(|prefix| name.starts_with(prefix)),
+    }
+}

@@ -1,0 +1,211 @@
+//! The documents of one UID as a vCard or iCalendar resource.
+
+use super::digest;
+use super::failure::Result;
+use super::target::{DEFAULT, Kind, is_segment};
+use rhizome_import::{CalendarWriter, Field, vcard_text};
+use rhizome_schema::{BlobRef, DocPath, Fields, Value};
+use std::sync::Arc;
+
+pub(super) const HREF: &str = "href";
+pub(super) const CALENDAR: &str = "calendar";
+pub(super) const CALENDAR_ID: &str = "calendarId";
+pub(super) const ORIGINAL: &str = "original";
+
+/// The fields that say where a resource is. They do not affect its content.
+pub(super) const PLACEMENT: [&str; 3] = [HREF, CALENDAR, CALENDAR_ID];
+
+/// The texts that are attachments when they are very long.
+pub(super) const LONG_TEXTS: [&str; 4] = ["vcard", "note", "icalendar", "description"];
+
+const ORIGINAL_VERSION: i64 = 1;
+
+/// Returns the content of an attachment.
+pub(super) type Load<'a> = &'a dyn Fn(&BlobRef) -> Result<Vec<u8>>;
+
+#[derive(Clone, Debug)]
+pub(super) struct Document {
+    pub path: DocPath,
+    pub fields: Arc<Fields>,
+}
+
+#[derive(Debug)]
+pub(super) struct Resource {
+    pub kind: Kind,
+    pub uid: String,
+    /// Sorted by recurrence id, so a series comes before its exceptions.
+    pub documents: Vec<Document>,
+}
+
+/// What a listing says about a resource's content.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(super) struct Version {
+    /// Without quotes.
+    pub etag: String,
+    /// Unknown if it would take reading attachments.
+    pub bytes: Option<u64>,
+}
+
+impl Document {
+    pub fn text(&self, name: &str) -> Option<&str> {
+        text(&self.fields, name)
+    }
+
+    /// A document from the console has no UID, and uses its id.
+    pub fn uid(&self) -> &str {
+        self.text("uid").unwrap_or(self.path.id()).trim()
+    }
+
+    /// The id of its address book or calendar.
+    pub fn collection(&self, kind: Kind) -> String {
+        match (kind, self.text(CALENDAR_ID).filter(|id| is_segment(id)), self.text(CALENDAR)) {
+            (Kind::Events, Some(id), _) => id.to_owned(),
+            (Kind::Events, None, Some(name)) => digest(name),
+            _ => DEFAULT.to_owned(),
+        }
+    }
+}
+
+impl Resource {
+    pub fn new(kind: Kind, uid: &str, mut documents: Vec<Document>) -> Self {
+        documents.sort_by_key(|it| recurrence_id(&it.fields));
+        Self { kind, uid: uid.to_owned(), documents }
+    }
+
+    /// `None` if the documents are not contacts or events. Reads no attachment, so that a listing
+    /// is complete on a device that lacks one: its link stands in for its content.
+    pub fn version(&self) -> Option<Version> {
+        if let Some((content, etag)) = self.original() {
+            let bytes = match content {
+                Value::Text(text) => Some(text.len() as u64),
+                other => BlobRef::from_value(other).ok().map(|blob| blob.bytes),
+            };
+            return Some(Version { etag: etag.to_owned(), bytes });
+        }
+        let (text, mut blobs) = (self.outline()?, Vec::new());
+        let fields = self.documents.iter().flat_map(|it| it.fields.iter());
+        fields.filter(|it| it.0 != ORIGINAL).for_each(|it| BlobRef::gather(it.1, &mut blobs));
+        let bytes = blobs.is_empty().then_some(text.len() as u64);
+        let etag = digest(blobs.iter().fold(text, |text, blob| text + &blob.link.to_string()));
+        Some(Version { etag, bytes })
+    }
+
+    /// The bytes of the last PUT or, after any other edit, text generated from the fields.
+    pub fn content(&self, load: Load<'_>) -> Result<Option<String>> {
+        match self.original() {
+            Some((Value::Text(text), _)) => Ok(Some(text.clone())),
+            Some((blob, _)) => load_text(blob, load),
+            None => self.generate(load),
+        }
+    }
+
+    /// The generated text, with links in place of the contents of attachments.
+    pub fn outline(&self) -> Option<String> {
+        self.generate(&|blob| Ok(blob.link.to_string().into_bytes())).ok()?
+    }
+
+    /// The value of `original` for these documents. `content` is `text`, or an attachment with it.
+    pub fn original_field(&self, text: &str, content: Value) -> Value {
+        let etag = digest(text);
+        let entries = [
+            ("v", Value::Int(ORIGINAL_VERSION)),
+            ("content", content),
+            ("hash", Value::Text(self.hash(&etag))),
+            ("etag", Value::Text(etag)),
+        ];
+        Value::Map(entries.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())
+    }
+
+    /// The content and ETag of the last PUT, unless a field has changed since.
+    fn original(&self) -> Option<(&Value, &str)> {
+        let Value::Map(original) = self.documents.first()?.fields.get(ORIGINAL)? else {
+            return None;
+        };
+        let (content, etag) = (original.get("content")?, text(original, "etag")?);
+        let is_intact = match content {
+            Value::Text(text) => digest(text) == etag,
+            blob => {
+                BlobRef::from_value(blob).is_ok() && etag.bytes().all(|it| it.is_ascii_hexdigit())
+            }
+        };
+        let is_current = original.get("v") == Some(&Value::Int(ORIGINAL_VERSION))
+            && text(original, "hash")? == self.hash(etag);
+        (is_intact && is_current).then_some((content, etag))
+    }
+
+    fn hash(&self, etag: &str) -> String {
+        let content = |document: &Document| {
+            let fields = document.fields.iter();
+            let own = fields.filter(|it| it.0 != ORIGINAL && !PLACEMENT.contains(&it.0.as_str()));
+            Value::Map(own.map(|(name, value)| (name.clone(), value.clone())).collect())
+        };
+        let hashed = (etag, &self.uid, Vec::from_iter(self.documents.iter().map(content)));
+        digest(rhizome_block::encode(&hashed).expect("every value has a DAG-CBOR form"))
+    }
+
+    fn generate(&self, load: Load<'_>) -> Result<Option<String>> {
+        let (mut calendar, mut is_event) = (CalendarWriter::default(), false);
+        for document in &self.documents {
+            let mut fields = import_fields(&document.fields);
+            fields.insert("uid".to_owned(), Field::text(&*self.uid));
+            for name in LONG_TEXTS {
+                let text = document.fields.get(name).map(|it| load_text(it, load)).transpose()?;
+                fields.extend(text.flatten().map(|text| (name.to_owned(), Field::Text(text))));
+            }
+            let files = attachments(&document.fields, load)?;
+            let file = |index: usize| files.get(index).cloned().flatten();
+            match self.kind {
+                Kind::Contacts => return Ok(vcard_text(&fields, &file)),
+                Kind::Events => is_event |= calendar.add(document.path.id(), &fields, &file),
+            }
+        }
+        Ok(is_event.then(|| calendar.finish(None)))
+    }
+}
+
+/// A text field that is not blank.
+pub(super) fn text<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
+    match fields.get(name)? {
+        Value::Text(text) if !text.trim().is_empty() => Some(text),
+        _ => None,
+    }
+}
+
+pub(super) fn recurrence_id(fields: &Fields) -> Option<i64> {
+    match fields.get("recurrenceId")? {
+        Value::Timestamp(at) => Some(at.micros),
+        _ => None,
+    }
+}
+
+/// `None` if `value` is not an attachment.
+fn load_text(value: &Value, load: Load<'_>) -> Result<Option<String>> {
+    let Ok(blob) = BlobRef::from_value(value) else { return Ok(None) };
+    Ok(Some(String::from_utf8_lossy(&load(&blob)?).into_owned()))
+}
+
+fn attachments(fields: &Fields, load: Load<'_>) -> Result<Vec<Option<Vec<u8>>>> {
+    let Some(Value::Array(files)) = fields.get("attachments") else { return Ok(Vec::new()) };
+    let blob = |file: &Value| match file {
+        Value::Map(file) => BlobRef::from_value(file.get("content")?).ok(),
+        _ => None,
+    };
+    files.iter().map(|file| blob(file).as_ref().map(load).transpose()).collect()
+}
+
+/// The values of the types that the vCard and iCalendar writers read.
+fn import_fields(fields: &Fields) -> rhizome_import::Fields {
+    fields.iter().filter_map(|(name, value)| Some((name.clone(), import_field(value)?))).collect()
+}
+
+fn import_field(value: &Value) -> Option<Field> {
+    Some(match value {
+        Value::Bool(value) => Field::Bool(*value),
+        Value::Int(value) => Field::Int(*value),
+        Value::Timestamp(at) => Field::TimestampMicros(at.micros),
+        Value::Text(text) => Field::Text(text.clone()),
+        Value::Array(items) => Field::List(items.iter().filter_map(import_field).collect()),
+        Value::Map(fields) => Field::Map(import_fields(fields)),
+        _ => return None,
+    })
+}

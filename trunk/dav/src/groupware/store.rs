@@ -1,0 +1,151 @@
+//! The contacts or events of one replica. Every method blocks its thread.
+
+mod attachments;
+mod cache;
+
+pub(super) use attachments::Writer;
+pub(crate) use cache::State;
+
+use super::calendar::{CALENDARS, Calendar};
+use super::catalog::{Catalog, Entry};
+use super::change_log::ChangeLog;
+use super::failure::Result;
+use super::resource::{Document, Resource, Version};
+use super::target::{DEFAULT, Kind, is_segment};
+use crate::Session;
+use cache::Cache;
+use rhizome_api::ApiError;
+use rhizome_doc::{Batch, Mutation};
+use rhizome_handlers::write::{Wait, write_own};
+use rhizome_handlers::{EditGuard, Platform};
+use rhizome_identity::Role;
+use rhizome_node::Identity;
+use rhizome_request::walk::Walk;
+use rhizome_request::{DEFAULT_APP, api_error};
+use rhizome_schema::DocPath;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, MutexGuard};
+use tokio::runtime;
+
+pub(super) struct Store {
+    pub kind: Kind,
+    /// Whether both the grant and the member's role allow writes.
+    pub is_writable: bool,
+    replica: Arc<Identity>,
+    runtime: runtime::Handle,
+    cache: Arc<Mutex<Cache>>,
+}
+
+/// An up-to-date view, which excludes other DAV requests.
+pub(super) struct Locked<'a> {
+    store: &'a Store,
+    cache: MutexGuard<'a, Cache>,
+    _edits: Option<Box<dyn EditGuard + 'a>>,
+}
+
+impl Store {
+    /// Opens the session's replica, or the space to which the collection is bound.
+    pub fn open(state: &State, session: &Session, kind: Kind) -> Result<Self> {
+        let (runtime, node) = (runtime::Handle::current(), session.node());
+        let paths = [kind.documents()];
+        let holder =
+            rhizome_sharing::binding::holder(node, session.identity(), DEFAULT_APP, &paths);
+        let replica = runtime.block_on(holder)?;
+        if !Arc::ptr_eq(&replica, session.identity()) {
+            runtime.block_on(crate::session::check_complete(&replica))?;
+        }
+        let mut is_writable = kind.is_granted(session, true);
+        if is_writable && replica.home.is_space() {
+            let role = replica.handle.look(|it, _| it.control().state().role_of(&it.device()));
+            is_writable = runtime.block_on(role).map_err(ApiError::from)? != Some(Role::Reader);
+        }
+        Ok(Self { kind, is_writable, cache: state.cache(node, &replica, kind)?, replica, runtime })
+    }
+
+    pub fn lock(&self) -> Result<Locked<'_>> {
+        self.locked(None)
+    }
+
+    /// Also excludes the console's saves, so that none comes between a precondition and its write.
+    pub fn lock_for_write(&self) -> Result<Locked<'_>> {
+        self.locked(Some(self.runtime.block_on(self.replica.lock_edits())?))
+    }
+
+    /// Those of the documents that exist.
+    pub fn read(&self, paths: &[DocPath]) -> Result<Vec<Document>> {
+        let (handle, mut found) = (&self.replica.handle, Vec::new());
+        let documents = handle.documents(DEFAULT_APP);
+        for path in paths {
+            let read = documents.get(handle.index(), path);
+            if let Some(document) = read.map_err(|error| api_error::documents(&error))? {
+                found.push(Document { path: path.clone(), fields: Arc::clone(&document.fields) });
+            }
+        }
+        Ok(found)
+    }
+
+    /// The resource as it is now, which may be newer than `entry`. `None` if it was deleted.
+    pub fn resource(&self, entry: &Entry) -> Result<Option<(Resource, Version)>> {
+        let resource = Resource::new(self.kind, &entry.uid, self.read(&entry.paths)?);
+        Ok(resource.version().map(|version| (resource, version)))
+    }
+
+    /// Like [`Self::resource`], as text. Fails if an attachment is unavailable: a client would
+    /// write an incomplete card back.
+    pub fn content(&self, entry: &Entry) -> Result<Option<(String, Version)>> {
+        let Some((resource, version)) = self.resource(entry)? else { return Ok(None) };
+        Ok(resource.content(&|blob| attachments::load(self, blob))?.map(|text| (text, version)))
+    }
+
+    fn locked<'a>(&'a self, edits: Option<Box<dyn EditGuard + 'a>>) -> Result<Locked<'a>> {
+        let mut cache = rhizome_home::blocking::lock(&self.cache);
+        cache.refresh(self)?;
+        Ok(Locked { store: self, cache, _edits: edits })
+    }
+}
+
+impl Locked<'_> {
+    pub fn catalog(&self) -> &Catalog {
+        &self.cache.catalog
+    }
+
+    pub fn log(&self) -> &ChangeLog {
+        &self.cache.log
+    }
+
+    /// A calendar exists while it has a document or an event, so no event is ever hidden.
+    pub fn calendar(&self, id: &str) -> Result<Option<Calendar>> {
+        let path = self.store.kind.pick(None, Calendar::path(id));
+        let stored = self.store.read(path.as_slice())?.pop().map(|it| it.fields);
+        let first = self.catalog().list(id).next().map(|(_, entry)| entry);
+        let exists = id == DEFAULT || stored.is_some() || first.is_some();
+        let name = first.as_ref().and_then(|entry| entry.calendar_name.as_deref());
+        Ok(exists.then(|| Calendar::new(id, stored, name)))
+    }
+
+    /// All calendars, the default one first.
+    pub fn calendars(&self) -> Result<Vec<Calendar>> {
+        let mut ids: BTreeSet<_> =
+            self.catalog().collections().into_iter().map(str::to_owned).collect();
+        if self.store.kind == Kind::Events {
+            let index = self.store.replica.handle.index();
+            let stored = rhizome_request::collection(CALENDARS)?;
+            Walk::new(index, DEFAULT_APP, Some(&stored), None).each(|path, _| {
+                ids.insert(path.id().to_owned());
+                true
+            })?;
+        }
+        let others = ids.iter().map(String::as_str).filter(|id| *id != DEFAULT && is_segment(id));
+        [DEFAULT].into_iter().chain(others).filter_map(|id| self.calendar(id).transpose()).collect()
+    }
+
+    /// Writes one durable batch.
+    pub fn write(&mut self, mutations: Vec<Mutation>) -> Result<()> {
+        if !mutations.is_empty() {
+            let (Store { replica, runtime, .. }, batch) = (self.store, Batch::new(mutations));
+            runtime.block_on(write_own(&**replica, DEFAULT_APP, &batch, Wait::of(None, None)))?;
+        }
+        // The log must have this state even if it is undone before the next request.
+        self.cache.refresh(self.store)
+    }
+}

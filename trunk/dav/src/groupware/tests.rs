@@ -1,0 +1,232 @@
+use super::catalog::Catalog;
+use super::change_log::ChangeLog;
+use super::failure::Result;
+use super::fuzz_request;
+use super::mapping::{Storage, Upload, mutations};
+use super::occurrences::{Range, Schedule};
+use super::resource::{Document, Resource};
+use super::target::{Kind, Location, Target};
+use super::xml::Element;
+use rhizome_doc::Op;
+use rhizome_import::Component;
+use rhizome_schema::json::{fields_from_json, fields_to_json};
+use rhizome_schema::{BlobRef, DocPath, Fields, Value};
+use std::sync::Arc;
+
+const CARD: &str = "BEGIN:VCARD\r\nVERSION:3.0\r\nuid:0123456789abcdef\r\nFN:Zoë\r\nN:;Zoë;;;\r\n\
+                    TEL;type=CELL:1\r\nNOTE:old\r\nX-PET:cat\r\nEND:VCARD\r\n";
+
+struct Empty;
+
+impl Storage for Empty {
+    fn exists(&self, _: &DocPath) -> Result<bool> {
+        Ok(false)
+    }
+
+    fn attach(&mut self, _: &[u8], _: &str, _: Option<&str>) -> Result<BlobRef> {
+        panic!("a small card needs no attachment")
+    }
+}
+
+fn put(old: &[Document], card: &str) -> Vec<Document> {
+    let upload = Upload::parse(Kind::Contacts, card.as_bytes()).unwrap();
+    upload.documents(old, &Fields::new(), &mut Empty).unwrap()
+}
+
+fn document(path: &str, json: &str) -> Document {
+    Document { path: DocPath::parse(path).unwrap(), fields: fields_from_json(json).unwrap().into() }
+}
+
+/// `lines` are separated by spaces.
+fn object(kind: &str, lines: &str) -> String {
+    format!("BEGIN:VCALENDAR BEGIN:{kind} UID:a {lines} END:{kind} END:VCALENDAR ")
+        .replace(' ', "\r\n")
+}
+
+/// The bounds are a month, day and hour of 2027, as in `0104T09`.
+fn range(start: &str, end: &str) -> String {
+    format!("<time-range start='2027{start}0000Z' end='2027{end}0000Z'/>")
+}
+
+fn matches(kind: &str, lines: &str, test: &str) -> bool {
+    let query = format!(
+        "<calendar-query xmlns='urn:ietf:params:xml:ns:caldav'><filter>\
+         <comp-filter name='VCALENDAR'><comp-filter name='{kind}'>{test}</comp-filter>\
+         </comp-filter></filter></calendar-query>"
+    );
+    let stages = fuzz_request(query.as_bytes(), &object(kind, lines));
+    assert!(stages >= 2, "{query}");
+    stages == 3
+}
+
+#[test]
+fn a_stored_card_is_served_verbatim_until_a_field_changes() {
+    let first = || fields_to_json(&put(&[], CARD)[0].fields).into_bytes();
+    let json = String::from_utf8(rhizome_fixture::read("contact-v1.json", first)).unwrap();
+    let mut stored = document("contacts/a", &json);
+    let served = |it: &Document| {
+        let resource = Resource::new(Kind::Contacts, it.uid(), vec![it.clone()]);
+        let text = resource.content(&|_| panic!("no attachment")).unwrap().unwrap();
+        assert_eq!(resource.version().unwrap().etag, super::digest(&text));
+        text
+    };
+    assert_eq!(served(&stored), CARD);
+    Arc::make_mut(&mut stored.fields).insert("note".into(), Value::Text("new".into()));
+    assert!(["NOTE:new", "X-PET:cat"].iter().all(|line| served(&stored).contains(line)));
+}
+
+#[test]
+fn a_put_writes_only_changed_fields_and_keeps_those_of_apps() {
+    let mut old = put(&[], CARD);
+    assert_eq!(mutations(&old, &put(&old, CARD)).unwrap(), []);
+    Arc::make_mut(&mut old[0].fields).insert("starred".into(), Value::Bool(true));
+    for (from, to, expected) in [
+        ("CELL:1", "CELL:2", ["original", "phones"]),
+        ("NOTE:old\r\n", "", ["note", "original"]),
+        ("cat", "dog", ["original", "vcard"]),
+    ] {
+        let written = mutations(&old, &put(&old, &CARD.replace(from, to))).unwrap();
+        let Op::Update(ops) = &written[0].op else { panic!("{written:?}") };
+        assert_eq!(Vec::from_iter(ops.iter().map(|op| op.0.to_string())), expected);
+    }
+}
+
+#[test]
+fn colliding_names_and_uids_hide_nothing_and_an_update_reads_only_its_own_documents() {
+    let all = [
+        document("contacts/a", r#"{"uid": "1", "href": "x.vcf"}"#),
+        document("contacts/b", r#"{"uid": "2", "href": "x.vcf"}"#),
+        document("contacts/c", r#"{"uid": "2"}"#),
+    ];
+    let mut catalog = Catalog::new(Kind::Contacts);
+    all.iter().for_each(|it| catalog.note(&it.path, Some(it)));
+    let read = |paths: &[DocPath]| -> Result<Vec<Document>> {
+        Ok(all.iter().filter(|it| paths.contains(&it.path)).cloned().collect())
+    };
+    assert_eq!(catalog.settle(&read).unwrap().len(), 3);
+    let uids = catalog.list("default").map(|(at, _)| catalog.get(&at).unwrap().uid.clone());
+    assert_eq!(Vec::from_iter(uids), ["c", "1", "2"]);
+    catalog.note(&all[0].path, None);
+    let touched = catalog.settle(&|paths| {
+        assert!(paths.is_empty());
+        Ok(Vec::new())
+    });
+    assert_eq!(touched.unwrap().len(), 2);
+    assert_eq!(catalog.find("default", "2"), Some(Location::new("default", "x.vcf")));
+}
+
+#[test]
+fn a_token_survives_a_reload_but_not_a_rollback_of_the_log() {
+    let (mut log, at) = (ChangeLog::new(b"seed"), |name| Location::new("work", name));
+    log.record(at("a.ics"), "01");
+    let early = log.token("work");
+    log.record(at("b.ics"), "02");
+    log.record(at("b.ics"), "");
+    let (late, text) = (log.token("work"), log.take_unsaved());
+    rhizome_fixture::check("changes-v1.txt", text.as_bytes());
+    let log = ChangeLog::load(&text).unwrap();
+    assert_eq!(log.since("work", ""), Some(vec![(1, at("a.ics"))]));
+    assert_eq!(log.since("work", &early), Some(vec![(3, at("b.ics"))]));
+    assert_eq!((log.since("work", &late), log.since("home", &late)), (Some(vec![]), None));
+    let mut torn = ChangeLog::load(&text[..text.len() - 3]).unwrap();
+    assert_eq!(torn.since("work", &late), None);
+    torn.record(at("c.ics"), "03");
+    assert_eq!(torn.since("work", &late), None);
+}
+
+#[test]
+fn time_ranges_follow_zones_rules_and_exceptions() {
+    let weekly = "DTSTART;TZID=Europe/Berlin:20270104T090000 DURATION:PT1H RRULE:FREQ=WEEKLY";
+    let moved = " END:VEVENT BEGIN:VEVENT SEQUENCE:2 RECURRENCE-ID:20270111T080000Z \
+                 DTSTART:20270112T080000Z";
+    for (more, start, end, expected) in [
+        ("", "0111T08", "0111T09", true),
+        ("", "0111T09", "0118T08", false),
+        ("", "0405T07", "0405T08", true),
+        ("", "0405T08", "0405T09", false),
+        (";COUNT=2", "0118T00", "1231T00", false),
+        (";UNTIL=20270111T080000Z", "0111T08", "0111T09", true),
+        (";UNTIL=20270111T075959Z", "0111T08", "0111T09", false),
+        (" EXDATE:20270111T080000Z", "0111T08", "0111T09", false),
+        (" RDATE:20270113T080000Z", "0113T08", "0113T09", true),
+        (moved, "0111T08", "0111T09", false),
+        (moved, "0112T08", "0112T09", true),
+    ] {
+        let found = matches("VEVENT", &format!("{weekly}{more}"), &range(start, end));
+        assert_eq!(found, expected, "{more} from {start} to {end}");
+    }
+    let alarm = format!("{weekly} BEGIN:VALARM TRIGGER:-PT30M END:VALARM");
+    let rings = |from, to| format!("<comp-filter name='VALARM'>{}</comp-filter>", range(from, to));
+    assert!(matches("VEVENT", &alarm, &rings("0111T07", "0111T08")));
+    assert!(!matches("VEVENT", &alarm, &rings("0111T08", "0111T09")));
+    let noon = range("0104T12", "0104T13");
+    assert!(matches("VEVENT", "DTSTART;VALUE=DATE:20270104", &noon));
+    assert!(!matches("VEVENT", "DTSTART:20270104T090000Z", &noon));
+    assert!(matches("VTODO", "SUMMARY:undated", &noon));
+    assert!(!matches("VTODO", "DUE:20270105T090000Z", &noon));
+}
+
+#[test]
+fn an_expansion_lists_occurrences_in_utc() {
+    let lines = "DTSTART;TZID=Europe/Berlin:20270104T090000 \
+                 DTEND;TZID=Europe/Berlin:20270104T100000 RRULE:FREQ=WEEKLY";
+    let series = Component::parse(&object("VEVENT", lines)).unwrap();
+    let range = Range::of(&Element::parse(range("0329T00", "0330T00").as_bytes()).unwrap());
+    let expected = "DTSTART:20270329T070000Z DTEND:20270329T080000Z RECURRENCE-ID:20270329T070000Z";
+    let expanded = Schedule::new(&series, None).expand(range.unwrap());
+    assert_eq!(expanded, Some(object("VEVENT", expected)));
+}
+
+#[test]
+fn contact_filters_combine_texts_and_parameters() {
+    let cell = "<param-filter name='type'><text-match>cell</text-match></param-filter>";
+    for (attributes, tests, expected) in [
+        ("name='FN'", "<text-match match-type='equals'>ZOË</text-match>", true),
+        ("name='FN'", "<text-match collation='i;octet'>zo</text-match>", false),
+        ("name='FN'", "<text-match negate-condition='yes'>zo</text-match>", false),
+        ("name='EMAIL'", "<is-not-defined/>", true),
+        ("name='EMAIL'", "", false),
+        ("name='TEL'", &format!("{cell}<text-match>9</text-match>"), true),
+        ("name='TEL' test='allof'", &format!("{cell}<text-match>9</text-match>"), false),
+    ] {
+        let query = format!(
+            "<addressbook-query xmlns='urn:ietf:params:xml:ns:carddav'><filter>\
+             <prop-filter {attributes}>{tests}</prop-filter></filter></addressbook-query>"
+        );
+        assert_eq!(fuzz_request(query.as_bytes(), CARD), 2 + u32::from(expected), "{query}");
+    }
+}
+
+#[test]
+fn malformed_xml_and_paths_are_refused() {
+    let nested = |depth| "<a>".repeat(depth) + &"</a>".repeat(depth);
+    assert!(Element::parse(nested(32).as_bytes()).is_ok());
+    for xml in [&*nested(33), "<a>", "<a/><a/>", "<x:a/>", "<a>&x;</a>", "<a>&#1;</a>", "<a&b/>"] {
+        assert!(Element::parse(xml.as_bytes()).is_err(), "{xml}");
+    }
+    for path in ["calendars/%2e%2e/a", "calendars/a/%0a", "calendars/a/%ff", "contacts/a/b/c"] {
+        assert_eq!(Target::parse(&format!("/dav/{path}")), None, "{path}");
+    }
+    let odd = Target::Object(Kind::Events, Location::new("a b", "ü/@%<.ics"));
+    assert_eq!(Target::parse(&format!("http://localhost{}", odd.href())), Some(odd));
+}
+
+#[test]
+fn no_single_edit_of_a_fuzz_seed_causes_a_panic() {
+    let run = |input: &str| {
+        let (body, object) = input.split_once("\n--\n").unwrap_or((input, ""));
+        fuzz_request(body.as_bytes(), object)
+    };
+    let corpus = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fuzz/corpus/dav");
+    for (name, stages) in
+        [("calendar-query", 3), ("addressbook-query", 3), ("proppatch", 2), ("sync", 2)]
+    {
+        let seed = std::fs::read_to_string(format!("{corpus}/{name}")).unwrap();
+        assert_eq!(run(&seed), stages, "{name}");
+        for at in 0..seed.len() {
+            for edit in ["", "0", "99999", "é"] {
+                run(&[&seed[..at], edit, &seed[at + 1..]].concat());
+            }
+        }
+    }
+}
