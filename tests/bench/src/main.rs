@@ -15,6 +15,7 @@ mod cbor;
 mod child;
 mod commit;
 mod comparison;
+mod contacts;
 mod disk;
 mod documents;
 mod etcd;
@@ -61,7 +62,7 @@ struct Arguments {
     /// Benchmarks to run (default: all):
     /// budget, write, commit, catchup, backlog, reconnect, idle, open, disk, read, text, history,
     /// upkeep, spaces, tenants, flood, views, import, folders, scans, backups, bucket, cbor,
-    /// search, storage (or its parts: storage-memory, storage-status, storage-freeing).
+    /// contacts, search, storage (or its parts: storage-memory, storage-status, storage-freeing).
     names: Vec<String>,
     /// Use small sizes, as a smoke test.
     #[arg(long)]
@@ -126,6 +127,7 @@ const NAMES: &[&str] = &[
     "folders",
     "scans",
     "backups",
+    "contacts",
     "cbor",
     "storage-memory",
     "storage-status",
@@ -180,6 +182,7 @@ async fn main() -> Outcome<()> {
             "folders" => folders::run(&run).await?,
             "scans" => folders::scans(&run).await?,
             "backups" => backups::run(&run).await?,
+            "contacts" => contacts::run(&run).await?,
             "cbor" => cbor::run(run.size(500, 5))?,
             "storage-memory" => storage::memory(&run, arguments.documents).await?,
             "storage-status" => storage::status(&run).await?,

@@ -10,6 +10,7 @@
 pub mod backup;
 pub mod car;
 pub mod control;
+pub mod dav;
 pub mod document;
 pub mod event;
 mod family;

@@ -20,6 +20,7 @@ const TARGETS: &[(&str, Run)] = &[
     ("backup", crate::backup::run),
     ("document", document::run),
     ("link", link::run),
+    ("dav", crate::dav::run),
     ("search", crate::search::run),
 ];
 
@@ -78,6 +79,10 @@ const STORED: &[(&str, &str, u32)] = &[
     ("document", "trunk/doc/fixtures/text-edit.bin", 1),
     ("document", "trunk/lens/fixtures/schema-v2.cbor", 1),
     ("document", "trunk/lens/fixtures/lens.json", 1),
+    ("dav", "tests/fuzz/corpus/dav/calendar-query", 3),
+    ("dav", "tests/fuzz/corpus/dav/addressbook-query", 3),
+    ("dav", "tests/fuzz/corpus/dav/proppatch", 2),
+    ("dav", "tests/fuzz/corpus/dav/sync", 2),
     ("search", "tests/fuzz/corpus/search/syntax", 2),
     ("link", "root/identity/fixtures/link-02-hello.v2.cbor", 6),
     ("link", "root/identity/fixtures/link-06-confirm.v2.cbor", 6),

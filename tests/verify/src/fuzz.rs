@@ -26,6 +26,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("import", &["trunk/import"]),
     ("ipfs", &["root/ipfs"]),
     ("search", &[]),
+    ("dav", &[]),
 ];
 
 /// How often each target runs with everything checked, unless [`RUNS_VARIABLE`] says otherwise.

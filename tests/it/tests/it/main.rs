@@ -25,6 +25,7 @@ mod editing_traces;
 mod export;
 mod folders;
 mod full;
+mod groupware;
 mod heard;
 #[cfg(target_os = "linux")]
 mod import_limits;

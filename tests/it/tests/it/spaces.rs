@@ -24,7 +24,7 @@ use serde_json::Value as Json;
 use tokio::task::block_in_place;
 
 /// Runs a command and returns its data, or its error with the exit code.
-fn attempt(node: &Node, line: &str) -> Result<Json, Json> {
+pub fn attempt(node: &Node, line: &str) -> Result<Json, Json> {
     let words: Vec<_> = ["--json", "--yes"].into_iter().chain(line.split(' ')).collect();
     let output = block_in_place(|| rhizome(&node.dir, &words).output().unwrap());
     let printed = String::from_utf8_lossy(&output.stdout);

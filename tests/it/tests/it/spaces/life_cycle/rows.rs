@@ -2,11 +2,14 @@
 
 use super::super::{attempt, eventually, refused, run};
 use super::{Event, Scene};
+use crate::groupware;
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Row {
     Document,
     Attachment,
+    /// A contact with a photo, a calendar and an event, written through CardDAV and CalDAV.
+    Groupware,
     DeletedDocument,
     OwnedSpace,
     SpaceAttachment,
@@ -20,9 +23,10 @@ pub enum Row {
     EvictedFile,
 }
 
-pub const ROWS: [Row; 12] = [
+pub const ROWS: [Row; 13] = [
     Row::Document,
     Row::Attachment,
+    Row::Groupware,
     Row::DeletedDocument,
     Row::OwnedSpace,
     Row::SpaceAttachment,
@@ -52,7 +56,9 @@ impl Row {
     /// The kind and name of its holding.
     pub fn holding(self) -> (&'static str, &'static str) {
         match self {
-            Self::Document | Self::Attachment | Self::DeletedDocument => ("identity", "Ana"),
+            Self::Document | Self::Attachment | Self::Groupware | Self::DeletedDocument => {
+                ("identity", "Ana")
+            }
             Self::OwnedSpace | Self::SpaceAttachment => ("space", "Trip"),
             Self::LocalSpace => ("space", "Diary"),
             Self::JoinedSpace => ("space", "Club"),
@@ -102,6 +108,7 @@ impl Row {
         let script = match self {
             Self::Document => "data set plans/1 v=new".to_owned(),
             Self::Attachment => import(""),
+            Self::Groupware => return groupware::plant(&scene.ana),
             Self::DeletedDocument => "data set gone/1 v=new\ndata delete gone/1".to_owned(),
             Self::OwnedSpace => format!("space create {name}\n{write}"),
             Self::SpaceAttachment => import(" --space Trip"),
@@ -151,6 +158,7 @@ impl Row {
             Self::SpaceFile => file("Photos --space Trip", &SCAN),
             Self::Document => document("plans/1"),
             Self::Attachment => attachment(""),
+            Self::Groupware => groupware::read_planted(&scene.ana),
             Self::DeletedDocument => {
                 command("data undelete gone --since 1h").and_then(|_| document("gone/1"))
             }
@@ -173,6 +181,7 @@ impl Row {
             }
             Self::BoundDocument => Some("mine/later".to_owned()),
             Self::Attachment
+            | Self::Groupware
             | Self::DeletedDocument
             | Self::SpaceAttachment
             | Self::Site
