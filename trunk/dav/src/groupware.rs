@@ -26,7 +26,7 @@ mod store;
 mod target;
 #[cfg(test)]
 mod tests;
-mod xml;
+pub(crate) mod xml;
 
 pub use request::fuzz_request;
 pub(crate) use store::State;

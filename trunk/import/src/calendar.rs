@@ -5,6 +5,7 @@ mod header;
 mod normalize;
 mod notation;
 mod series;
+mod tree;
 mod write;
 mod zone_names;
 mod zones;
@@ -22,6 +23,7 @@ use crate::names::cut;
 use crate::records::{Input, Record, Records};
 use crate::revision::Revision;
 use header::Header;
+pub use tree::{Component, LocalTime, Property, TimeZones};
 pub use write::CalendarWriter;
 use zones::{Moment, Zones};
 

@@ -59,7 +59,7 @@ mod unsupported;
 mod zip_source;
 
 pub use bookmarks::bookmarks_html;
-pub use calendar::CalendarWriter;
+pub use calendar::{CalendarWriter, Component, LocalTime, Property, TimeZones};
 pub use contacts::vcard_text;
 pub use csv_table::{CELL_BYTES_MAX, COLUMNS_MAX, CSV_BYTES_MAX, TableWriter, split_sheet};
 pub use detect::detect;

@@ -142,6 +142,11 @@ impl Element {
     }
 }
 
+/// Whether `bytes` are well-formed XML within the limits of [`Element::parse`].
+pub(crate) fn is_valid(bytes: &[u8]) -> bool {
+    Element::parse(bytes).is_ok()
+}
+
 /// The namespace and the local part of an [`Element::name`].
 pub(super) fn split_name(name: &str) -> (&str, &str) {
     name.strip_prefix('{').and_then(|rest| rest.rsplit_once('}')).unwrap_or_else(|| {

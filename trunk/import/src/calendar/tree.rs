@@ -1,5 +1,6 @@
 //! A vCard or iCalendar object as a tree, for queries that look at any of its properties.
 
+use super::zone_names::from_windows;
 use super::zones::{Moment, Zones};
 use crate::content_lines::{Line, Lines, component_text};
 use crate::time::to_utc;
@@ -44,7 +45,7 @@ impl Component {
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let mut open: Vec<Self> = Vec::new();
-        for line in Lines::of(text.as_bytes()) {
+        for line in Lines::of(text) {
             match line.name.as_str() {
                 "BEGIN" if open.len() == DEPTH_MAX => return None,
                 "BEGIN" => open.push(Self { name: line.value, ..Self::default() }),
@@ -159,7 +160,9 @@ impl TimeZones {
     /// Seconds since 1970 in UTC. A time without a known zone is read as UTC.
     #[must_use]
     pub fn utc(&self, time: LocalTime<'_>) -> i64 {
-        let Property(line) = Property::at("DTSTART", LocalTime { is_date: false, ..time });
+        let zone =
+            time.zone.and_then(|id| if self.0.knows(id) { Some(id) } else { from_windows(id) });
+        let Property(line) = Property::at("DTSTART", LocalTime { zone, is_date: false, ..time });
         let micros = Moment::parse(&line).and_then(|moment| self.0.utc(&moment));
         micros.map_or(time.seconds, |micros| micros / MICROS)
     }

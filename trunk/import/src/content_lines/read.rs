@@ -16,6 +16,7 @@ use crate::text::{decode, guess_non_latin, unix_lines, utf_16_by_zeros};
 const LINES_MAX: usize = 100_000;
 
 /// An iterator over the lines of a file.
+#[derive(Default)]
 pub(crate) struct Lines {
     bytes: Vec<u8>,
     /// Offset of the next line.
@@ -31,6 +32,10 @@ pub(crate) struct Lines {
 }
 
 impl Lines {
+    pub(crate) fn of(text: &str) -> Self {
+        Self { bytes: text.into(), ..Self::default() }
+    }
+
     pub(crate) fn open(file: &Input<'_>) -> Result<Self, ItemError> {
         let mut bytes = file.source.read(&file.path, FILE_BYTES_MAX)?;
         if Encoding::for_bom(&bytes).is_some() || utf_16_by_zeros(&bytes).is_some() {
