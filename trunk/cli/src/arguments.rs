@@ -9,7 +9,7 @@ use crate::commands::{
     identity, import, init, log, meta, mount, netcheck, open, peer, pin, quarantine, recovery,
     reducer, run, schema, serve, service, snapshot, uninstall,
 };
-use crate::commands::{folder, gateway, mirror};
+use crate::commands::{dav, folder, gateway, mirror};
 use crate::commands::{mcp, proposal, search, site, space};
 use crate::demo;
 use clap::{
@@ -139,6 +139,9 @@ pub(crate) enum Command {
     /// Propose changes to a space, and review them.
     #[command(subcommand, arg_required_else_help = true, before_help = proposal::EXAMPLES)]
     Proposal(proposal::ProposalCommand),
+    /// Connect address books, calendars and file managers.
+    #[command(subcommand, arg_required_else_help = true, before_help = dav::EXAMPLES)]
+    Dav(dav::DavCommand),
     /// Authorize, install and revoke apps.
     #[command(subcommand, arg_required_else_help = true, before_help = app::EXAMPLES)]
     App(app::AppCommand),
@@ -231,6 +234,7 @@ impl Command {
             Self::Identity(command) => command.method(),
             Self::Folder(command) => command.method(),
             Self::Data(command) => command.method(),
+            Self::Dav(command) => command.method(),
             Self::Search(_) => "data.search",
             Self::Conflict(command) => command.method(),
             Self::Space(command) => command.method(),

@@ -9,6 +9,7 @@ pub(crate) mod cluster;
 pub(crate) mod config;
 pub(crate) mod conflict;
 pub(crate) mod data;
+pub(crate) mod dav;
 pub(crate) mod dev;
 pub(crate) mod device;
 pub(crate) mod doctor;
@@ -62,6 +63,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Identity(command) => identity::perform(command, context).await,
         Command::Folder(command) => folder::perform(command, context).await,
         Command::Data(command) => data::perform(command, context).await,
+        Command::Dav(command) => dav::perform(command, context).await,
         Command::Search(args) => search::perform(args, context).await,
         Command::Space(command) => space::perform(command, context).await,
         Command::Proposal(command) => proposal::perform(command, context).await,

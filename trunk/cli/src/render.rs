@@ -8,6 +8,7 @@ pub(crate) mod cluster;
 pub(crate) mod conflict;
 pub(crate) mod contact;
 pub(crate) mod data;
+pub(crate) mod dav;
 pub(crate) mod device;
 pub(crate) mod export;
 pub(crate) mod folder;

@@ -73,3 +73,4 @@ mod transact;
 mod undelete;
 mod verify;
 mod voters;
+mod webdav;

@@ -89,6 +89,8 @@ const OTHERS: &[(&str, &str)] = &[
     ("mirror.md", "trunk/mirror/fixtures/mirror-state-v1.json"),
     ("apps.md", "trunk/service/fixtures/apps-v1.json"),
     ("backup.md", "trunk/enroll/fixtures/backups-v1.json"),
+    ("dav.md", "trunk/dav/fixtures/dav-v1.json"),
+    ("dav.md", "trunk/dav/fixtures/dav-properties-v1.json"),
     ("car.md", "root/block/fixtures/car-v1.car"),
     ("stream.md", "trunk/reduce/fixtures/faults.wasm"),
     ("conversations.md", "trunk/host/fixtures/invitations-v1.json"),

@@ -8,7 +8,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         "Everyday",
         &[
             "open", "init", "status", "folder", "search", "data", "import", "export", "conflict",
-            "mount",
+            "mount", "dav",
         ],
     ),
     (

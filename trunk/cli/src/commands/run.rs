@@ -114,7 +114,8 @@ pub(super) async fn perform(args: RunArgs, context: &Context) -> Result<Exit, Ap
         let _ = has_started.send(pod.clone());
         tokio::spawn(pod_log::keep_short(pod_log::path(pod.dir())));
     };
-    std::mem::forget(rhizome_pod::run_with(options, settings, started).await?);
+    let running = rhizome_pod::run_extended(options, settings, rhizome_dav::EXTENSION, started);
+    std::mem::forget(running.await?);
     Ok(Exit::Ok)
 }
 
