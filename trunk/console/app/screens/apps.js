@@ -1,6 +1,7 @@
 // Apps: their grants, and the web apps that the pod serves.
 
 /** @import { Api, Context } from '../types.js' */
+import { davCard } from '../dav/card.tsx';
 import { count, dateTime, size } from '../model/format.js';
 import { card, empty, facts, notice, page, progress, row } from '../ui/blocks.js';
 import { button, copyButton, field, form, formDialog, input, tabs } from '../ui/controls.js';
@@ -30,6 +31,7 @@ export function apps(context) {
     'Apps',
     'Who can use your data on this device.',
     live(context, () => context.backend.call('app.list', {}), render, 'status'),
+    davCard(context),
     appData(context),
   );
 }

@@ -1,0 +1,53 @@
+// Creating and revoking a DAV account, and turning on phone access.
+
+import assert from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Tab, launch, skip } from './browser.js';
+import { Pod, folderWith } from './pod.js';
+
+test('the settings that the console shows work until the account is revoked', { skip }, async (t) => {
+  const pod = await Pod.withIdentity(t);
+  await pod.run('space', 'create', 'Family', '--local');
+  const folder = await folderWith('Recipes', { 'soup.txt': 'Leek' });
+  await pod.run('folder', 'add', folder, '--name', 'Recipes', '--space', 'Family');
+  await pod.run('folder', 'wait');
+  // The console reuses this address, so the test stays on loopback.
+  await pod.run('dav', 'listen', '127.0.0.1:0');
+  await pod.run('dav', 'listen', '--off');
+
+  const tab = await Tab.open(await launch(t), pod);
+  const shown = (label) => tab.field(label).textContent();
+  await tab.go('Apps');
+  await tab.click('Add an account');
+  await tab.fill({ Name: 'tablet' });
+  await tab.field('Data').selectOption('Shared · Family');
+  await tab.field('Folder Recipes').check();
+  await tab.field('Allow changes').uncheck();
+  await tab.audit('dav-account');
+  await tab.click('Create account');
+  await tab.sees('Add CardDAV Address Book');
+  const authorization = `Basic ${btoa(`${await shown('User name')}:${await shown('Password')}`)}`;
+
+  await tab.click('iOS', 'Turn on phone access');
+  await tab.sees('Add CalDAV Account');
+  const certificate = new X509Certificate(await readFile(join(pod.dir, 'dav-tls.pem')));
+  assert.equal(await shown('Certificate fingerprint'), certificate.fingerprint256);
+  await tab.audit('dav-steps');
+  await tab.click('DAVx5');
+  await tab.sees('Login with URL');
+  await tab.click('Files');
+  await tab.sees('Add a WebDAV server');
+  const url = `${await shown('Address')}Recipes/soup.txt`;
+  const send = (method) => fetch(url, { method, headers: { authorization } });
+  assert.equal(await (await send('GET')).text(), 'Leek');
+  assert.equal((await send('DELETE')).status, 403);
+
+  await tab.click('Done');
+  await tab.go('Apps');
+  await tab.click('Revoke tablet', 'Revoke access');
+  await tab.sees('No apps connected');
+  assert.equal((await send('GET')).status, 401);
+});
