@@ -1,5 +1,7 @@
 //! The first phase: what an import would do, item by item, before anything is written.
 
+mod series;
+
 use std::collections::BTreeMap;
 
 use serde::Serialize;
@@ -10,8 +12,8 @@ use crate::importer::Importer;
 use crate::item::{Action, DocumentId, ItemKey, Loss, PlannedItem, SkipReason};
 use crate::layout::{Column, Layout};
 use crate::report::REPORT_LINES_MAX;
-use crate::revision::Revision;
 use crate::survey::{Found, Item, Survey, What};
+use series::MainEvents;
 
 /// How many items one import may have; a plan of this size takes a few hundred megabytes.
 pub const ITEMS_MAX: usize = 1_000_000;
@@ -131,7 +133,7 @@ impl Survey {
         };
         let Assignment { mut names, copies, mut surplus } =
             Assignment::new(&found, earlier, &mut |item, name| edited(&key(item.format, name)));
-        let series = main_events(&found, earlier);
+        let series = MainEvents::new(&found, earlier);
         let mut plan = Plan { headers, ..Plan::empty(importer) };
         let mut recognised = 0;
         for (at, Found { path, row, bytes, what }) in found.into_iter().enumerate() {
@@ -145,8 +147,8 @@ impl Survey {
                     let own = name.is_some().then(|| item.name.clone());
                     let key = key(item.format, name.as_ref().unwrap_or(&item.name));
                     recognised += u64::from(earlier.items.contains_key(&key.original_id));
-                    let calendar =
-                        default_calendar(&item, earlier.events.get(&key.original_id), &series);
+                    let stored = earlier.events.get(&key.original_id);
+                    let calendar = series.calendar(item.revision.as_deref(), stored);
                     let action = match copies.get(&at) {
                         Some(reason) => Action::Skip(*reason),
                         None => judge(&item, &key.original_id, earlier, &series, || edited(&key)),
@@ -175,29 +177,6 @@ impl Survey {
     }
 }
 
-/// The calendar of each main event, by UID.
-type MainEvents = BTreeMap<String, Option<String>>;
-
-fn main_events(found: &[Found], earlier: &Earlier) -> MainEvents {
-    let own = found.iter().filter_map(|found| found.item()?.revision.as_deref());
-    let mut calendars = MainEvents::new();
-    for event in earlier.events.values().chain(own).filter(|event| !event.is_response()) {
-        if let Some((uid, None)) = event.key() {
-            let calendar = calendars.entry(uid.to_owned()).or_default();
-            *calendar = calendar.take().or_else(|| event.calendar.clone());
-        }
-    }
-    calendars
-}
-
-/// An event whose file states no calendar stays in its calendar, or joins that of its series.
-fn default_calendar(item: &Item, stored: Option<&Revision>, series: &MainEvents) -> Option<String> {
-    let own = item.revision.as_deref().filter(|own| own.unnamed_hash.is_none())?;
-    let follows = own.occurrence.is_some() || own.calendar.is_none();
-    let main = own.uid.as_ref().filter(|_| follows).and_then(|uid| series.get(uid));
-    stored.and_then(|it| it.calendar.clone()).or_else(|| main.unwrap_or(&own.calendar).clone())
-}
-
 /// What happens to an item that is called `name`.
 fn judge(
     item: &Item,
@@ -215,10 +194,7 @@ fn judge(
     }
     let (own, stored) = (item.revision.as_deref(), earlier.events.get(name));
     let Some(known) = earlier.items.get(name) else {
-        // A reply about one occurrence would replace that occurrence.
-        let answered = own.filter(|own| own.is_response()).and_then(|own| own.uid.as_ref());
-        let is_known = answered.is_some_and(|uid| series.contains_key(uid));
-        return if is_known { Action::Skip(SkipReason::Partial) } else { Action::New };
+        return own.and_then(|own| series.objection(own)).map_or(Action::New, Action::Skip);
     };
     let is_old = |since_ms: i64| item.changed_ms.is_none_or(|changed_ms| changed_ms < since_ms);
     let is_as_old = |since_ms: i64| item.changed_ms == Some(since_ms);
@@ -229,7 +205,7 @@ fn judge(
     let was_misread = item.former.as_ref().is_some_and(|it| it.hash == known.content_hash);
     if known.content_hash == item.content_hash || unnamed == Some(known.content_hash) {
         let gains_calendar = stored.is_some_and(|it| it.calendar.is_none())
-            && default_calendar(item, stored, series).is_some();
+            && series.calendar(own, stored).is_some();
         if gains_calendar && !edited() { Action::Update } else { Action::Same }
     } else if edited() {
         Action::Skip(SkipReason::Edited)

@@ -6,7 +6,7 @@ use expect_test::expect;
 use proptest::prelude::*;
 
 use super::*;
-use crate::{ContentHash, Import, ItemError, MemorySource, Options, Report, Source};
+use crate::{ContentHash, Import, ItemError, Known, MemorySource, Options, Report, Source};
 
 fn go(_: Progress) -> ControlFlow<()> {
     ControlFlow::Continue(())
