@@ -191,7 +191,8 @@ async fn write(
         let may_be_row = !notes.origins.is_note(app, path) && !notes.origins.is_record(path);
         if !(may_be_row && tables.write(target, &document)?) {
             notes.write(target, &document, &mut done).await?;
-            if let Some(format) = notes.origins.format(app, path) {
+            let format = notes.origins.format(app, path);
+            if let Some(format) = format.or_else(|| records::native_format(&document)) {
                 records.add(format, &document, (target, &notes.attachments), &mut done)?;
             }
         }
