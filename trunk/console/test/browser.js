@@ -1,13 +1,13 @@
 // The console in Chromium, operated by roles and labels.
 
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import axe from 'axe-core';
 import jsQR from 'jsqr';
 import { chromium } from 'playwright-core';
 import { FRUGAL } from '../../../sdk/js/test/browser/flags.js';
 import { TIMEOUT_MS } from './pod.js';
+import { LONG } from './steps.js';
 
 export const DESKTOP = { width: 1280, height: 800 };
 export const PHONE = { width: 375, height: 740 };
@@ -15,8 +15,11 @@ export const PHONE = { width: 375, height: 740 };
 /** A folder for a picture of every audited screen, in both sizes and colour schemes. */
 const SCREENSHOTS = process.env.RHIZOME_SCREENSHOTS;
 
-const executablePath = process.env.PATH.split(delimiter)
-  .flatMap((folder) => ['chromium', 'chromium-browser', 'google-chrome'].map((name) => join(folder, name)))
+const AXE = readFileSync(new URL(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
+
+/** The headless shell draws no browser window, and so needs less CPU. */
+const executablePath = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
+  .flatMap((name) => process.env.PATH.split(delimiter).map((folder) => join(folder, name)))
   .find((path) => existsSync(path));
 
 export const skip = !executablePath && 'Chromium is not installed';
@@ -39,6 +42,28 @@ function viewKey() {
   const top = [...document.querySelectorAll('main, dialog[open]')].at(-1) ?? document.body;
   const kinds = new Set([...top.querySelectorAll('*')].map((element) => element.localName));
   return JSON.stringify([location.pathname, top.ariaLabel, innerWidth, [...kinds].sort()]);
+}
+
+const overflows = () =>
+  [...document.querySelectorAll('html, dialog')]
+    .filter((box) => box.scrollWidth > box.clientWidth)
+    .map((box) => `${box.localName} scrolls sideways`);
+
+async function seriousViolations() {
+  const { axe } = globalThis;
+  // A violation has the impact of its rule, which `getRules` omits.
+  const mild = axe._audit.rules.filter(({ impact }) => ['minor', 'moderate'].includes(impact));
+  const { violations } = await axe.run({
+    rules: Object.fromEntries(mild.map(({ id }) => [id, { enabled: false }])),
+    resultTypes: ['violations'],
+    preload: false,
+    selectors: false,
+    elementRef: true,
+  });
+  // A live region may replace an element while axe examines it.
+  return violations.flatMap(({ id, nodes }) =>
+    nodes.filter(({ element }) => element.isConnected).map(({ html }) => `${id}: ${html}`),
+  );
 }
 
 export class Tab {
@@ -165,14 +190,14 @@ export class Tab {
       ['light', 'dark'].map((colorScheme) => ({ viewport, colorScheme })),
     );
     await this.top.locator('[aria-busy], [aria-disabled]:visible').first().waitFor({ state: 'detached' });
-    for (const look of SCREENSHOTS || process.env.RHIZOME_LONG ? looks : []) {
+    for (const look of SCREENSHOTS || LONG ? looks : []) {
       await this.#use(look);
       if (SCREENSHOTS)
         await page.screenshot({
           path: join(SCREENSHOTS, `${name}-${look.viewport.width}-${look.colorScheme}.png`),
           caret: 'initial',
         });
-      if (process.env.RHIZOME_LONG) await this.#check(name);
+      if (LONG) await this.#check(name);
     }
     await this.#use(this.look);
     const view = await page.evaluate(viewKey);
@@ -195,22 +220,12 @@ export class Tab {
   }
 
   async #check(name, withAxe = true) {
-    if (!(await this.page.evaluate(() => 'axe' in globalThis))) await this.page.evaluate(`${axe.source};0`);
-    const problems = await this.page.evaluate(async (withAxe) => {
-      const options = { resultTypes: ['violations'], preload: false, elementRef: true };
-      const violations = withAxe ? (await globalThis.axe.run(options)).violations : [];
-      const serious = violations.filter(({ impact }) => ['serious', 'critical'].includes(impact));
-      const tooWide = [...document.querySelectorAll('html, dialog')].filter(
-        (box) => box.scrollWidth > box.clientWidth,
-      );
-      return [
-        // A live region may replace an element while axe examines it.
-        ...serious.flatMap(({ id, nodes }) =>
-          nodes.filter(({ element }) => element.isConnected).map(({ html }) => `${id}: ${html}`),
-        ),
-        ...tooWide.map((box) => `${box.localName} scrolls sideways`),
-      ];
-    }, withAxe);
+    const { page } = this;
+    const problems = await page.evaluate(overflows);
+    if (withAxe) {
+      if (!(await page.evaluate(() => 'axe' in globalThis))) await page.evaluate(`${AXE};0`);
+      problems.push(...(await page.evaluate(seriousViolations)));
+    }
     assert.deepEqual(
       [...problems, ...this.errors].map((problem) => `${name}: ${problem}`),
       [],

@@ -5,11 +5,12 @@ import { randomBytes } from 'node:crypto';
 import { readFile, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { DESKTOP, Tab, skip } from './browser.js';
+import { DESKTOP, Tab, launch, skip } from './browser.js';
 import { answerFolderDialog } from './folder-dialog.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { approve, launchFor, newPhone, restart } from './phone.js';
 import { Pod, ROOT, folderWith, until } from './pod.js';
+import { LONG } from './steps.js';
 
 const SAMPLES = join(ROOT, 'trunk/import/tests/spec/import');
 const PICTURE = await readFile(join(ROOT, 'trunk/console/phone/icon.png'));
@@ -21,15 +22,14 @@ const open = (tab, name) => tab.top.getByRole('link', { name }).first().click();
 const closed = (tab) => tab.page.locator('dialog').first().waitFor({ state: 'detached' });
 const decoded = (locator) => locator.evaluate((image) => image.decode());
 
-test('content is edited in the console', { skip: skip || skipHttps }, async (t) => {
+test('content is edited in the console', { skip }, async (t) => {
   const dir = await folderWith('Stuff', { 'plan.txt': 'First', 'a.png': PICTURE, 'b.svg': SVG });
   await answerFolderDialog(dir);
-  const [host, pod] = [await startHost(t, await buildApp()), await Pod.withIdentity(t)];
+  const pod = await Pod.withIdentity(t);
   for (const kind of ['contacts', 'calendar', 'bookmarks']) {
     await pod.run('import', kind, join(SAMPLES, kind, 'input'), '--yes');
   }
-  const browser = await launchFor(t, host);
-  const tab = await Tab.blank(browser, DESKTOP, { timezoneId: 'America/New_York' });
+  const tab = await Tab.blank(await launch(t), DESKTOP, { timezoneId: 'America/New_York' });
   tab.page.on('dialog', (dialog) => dialog.accept());
   await tab.signIn(pod);
   await t.test('contacts', () => editContact(tab, pod));
@@ -38,8 +38,10 @@ test('content is edited in the console', { skip: skip || skipHttps }, async (t) 
   await t.test('the export has the edits and keeps the rest', () => checkExport(pod));
   await t.test('only a chosen folder syncs', () => syncFolder(tab, pod, dir));
   await t.test('files', () => useFiles(tab, pod, dir));
-  const long = { skip: !process.env.RHIZOME_LONG && 'set RHIZOME_LONG=1' };
+  const long = { skip: LONG ? skipHttps : 'set RHIZOME_LONG=1' };
   await t.test('the phone keeps files offline', long, async () => {
+    const host = await startHost(t, await buildApp());
+    const browser = await launchFor(t, host);
     await pod.run('peer', 'add', host.invitation);
     await keepOffline(tab, await newPhone(t, browser, { 'pods.test': host.port }), host, dir);
   });

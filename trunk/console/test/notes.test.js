@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { Tab, launch, skip } from './browser.js';
 import { editorText, typeAtEnd } from './notes.js';
 import { Pod, folderWith, until } from './pod.js';
+import { runSteps } from './steps.js';
 
 const ICON = '<svg xmlns="http://www.w3.org/2000/svg" width="20" height="20"><circle cx="10" cy="10" r="7"/></svg>';
 const VAULT = {
@@ -26,7 +27,7 @@ test('a vault is read, linked and edited without losing text', { skip }, async (
   const tab = await Tab.open(browser, pod);
   const read = (name) => readFile(join(vault, name), 'utf8').catch(() => '');
   const fileHas = (name, text) => until(`${name} has ${text}`, async () => (await read(name)).includes(text));
-  for (const step of [tick, rename, write, survive]) await step({ pod, tab, vault, read, fileHas });
+  await runSteps(t, [tick, rename, write, survive], { pod, tab, vault, read, fileHas });
   assert.deepEqual(tab.errors, []);
 });
 

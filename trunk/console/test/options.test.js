@@ -7,11 +7,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Tab, launch, skip } from './browser.js';
 import { Pod, folderWith, until } from './pod.js';
+import { runSteps } from './steps.js';
 
 test('import options, storage, scheduled backups and peer removal', { skip }, async (t) => {
   const pod = await Pod.withIdentity(t);
   const tab = await Tab.open(await launch(t), pod);
-  for (const step of [importOptions, storage, datedBackups, schedule, removePeer]) await step(tab, pod, t);
+  await runSteps(t, [importOptions, storage, datedBackups, schedule, removePeer], tab, pod, t);
 });
 
 async function importOptions(tab, pod) {

@@ -6,11 +6,13 @@ import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:https';
 import { basename, extname, join } from 'node:path';
 import { test } from 'node:test';
+import { paintWithoutWasm } from '../../../sdk/js/test/browser/first-paint.js';
 import { NativePod } from '../../../sdk/js/test/native.js';
 import { Tab, skip } from './browser.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { aimCamera, approve, launchFor, newPhone } from './phone.js';
 import { Pod, ROOT, folderWith, until } from './pod.js';
+import { LONG, runSteps } from './steps.js';
 
 const APP = 'https://static.test/rhizome/';
 const VAULT = join(ROOT, 'examples/notes-sample');
@@ -21,20 +23,17 @@ test('the phone app works from console_url', { skip: skip || skipHttps }, async 
   const [host, pod] = [await startHost(t, await folderWith('no-app')), await Pod.configured(t, { console_url: APP })];
   await pod.run('init', '--name', 'Ana');
   await pod.run('import', 'markdown', VAULT, '--yes');
-  await quarantineOneChange(t, pod);
+  if (LONG) await quarantineOneChange(t, pod);
   await pod.run('peer', 'add', host.invitation);
   await pod.run('snapshot', 'create');
   const [browser, site] = [await launchFor(t, host), await staticSite(t, host)];
   const laptop = await Tab.open(browser, pod);
   const phone = await newPhone(t, browser, { 'pods.test': host.port, 'static.test': site.port });
-  await linkByCamera(laptop, phone);
-  await browse(phone);
-  await reviewQuarantine(phone, pod);
-  await editAndRestore(phone);
-  await readMarkup(phone, pod);
+  // Other files test these screens on the desktop.
+  const repeated = LONG ? [reviewQuarantine, useSpaces] : [];
+  const steps = [paintEarly, linkByCamera, browse, editAndRestore, ...repeated, readMarkup];
+  await runSteps(t, [...steps, relinkAndErase], { t, browser, site, pod, laptop, phone });
   assert.deepEqual(site.requests.filter((url) => url.includes('remote')), []);
-  await useSpaces(phone, pod);
-  await relinkAndErase(laptop, phone, pod);
 });
 
 /** Serves the app without any security header. */
@@ -48,7 +47,19 @@ async function staticSite(t, { cert, key }) {
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close().closeAllConnections());
-  return { port: server.address().port, requests };
+  return { port: server.address().port, folder, requests };
+}
+
+/** The app paints before the WebAssembly module arrives. */
+async function paintEarly({ t, browser, site }) {
+  // It loads the module at start only if its database exists.
+  const prepare = () =>
+    new Promise((resolve) => {
+      indexedDB.open('rhizome/console').onsuccess = ({ target }) => resolve(target.result.close());
+    });
+  const { page } = await paintWithoutWasm(t, browser, site.folder, { prepare });
+  await page.getByText('Opening Rhizome…').waitFor();
+  await page.close();
 }
 
 /** A tablet writes after its removal, and is linked again. */
@@ -70,7 +81,7 @@ async function quarantineOneChange(t, pod) {
   await pod.run('device', 'lost', 'found', '--confirm', 'found');
 }
 
-async function reviewQuarantine(phone, pod) {
+async function reviewQuarantine({ phone, pod }) {
   await phone.go('Home');
   await phone.sees('1 change from removed devices');
   await phone.click('Review');
@@ -82,7 +93,7 @@ async function reviewQuarantine(phone, pod) {
   await until('the laptop has the change', () => pod.run('data', 'get', 'plans/late').catch(() => false));
 }
 
-async function linkByCamera(laptop, phone) {
+async function linkByCamera({ laptop, phone }) {
   await phone.page.goto(APP);
   await phone.audit('phone-welcome');
   await laptop.go('Devices');
@@ -94,7 +105,7 @@ async function linkByCamera(laptop, phone) {
   await approve(laptop, phone);
 }
 
-async function useSpaces(phone, pod) {
+async function useSpaces({ phone, pod }) {
   const openTab = (name) => phone.top.locator('.tabs').getByRole('button', { name }).click();
   await pod.run('space', 'create', 'Trip');
   await pod.run('data', 'set', 'plans/food', 'text=Pizza', '--space', 'Trip');
@@ -128,7 +139,7 @@ async function useSpaces(phone, pod) {
   await phone.go('Home');
 }
 
-async function browse(phone) {
+async function browse({ phone }) {
   // The import precedes the checkpoint from which the phone started.
   await phone.go('Timeline');
   await phone.sees('No changes found');
@@ -145,7 +156,7 @@ async function browse(phone) {
   await phone.audit('phone-table');
 }
 
-async function editAndRestore(phone) {
+async function editAndRestore({ phone }) {
   await phone.go('Notes');
   await phone.click('New note');
   await phone.fill({ Text: 'Buy beans.', Title: 'Seeds' });
@@ -165,7 +176,7 @@ async function editAndRestore(phone) {
   await phone.audit('phone-timeline');
 }
 
-async function readMarkup(phone, pod) {
+async function readMarkup({ phone, pod }) {
   const vault = await folderWith('vault', {
     '<img src=x onerror=ran=1>.md': `Text ${SCRIPT} [one](JaVa&#83;cript:ran=1) [[javascript:ran=1]]
       ![tracker](${APP}remote.png) ![drawing](drawing.svg) [page](page.html)`,
@@ -192,7 +203,7 @@ async function readMarkup(phone, pod) {
   assert.equal(page.url(), `${APP}#/`);
 }
 
-async function relinkAndErase(laptop, phone, pod) {
+async function relinkAndErase({ laptop, phone, pod }) {
   await pod.run('device', 'lost', 'Phone', '--confirm', 'Phone');
   await aimCamera(laptop);
   await phone.click('Link again');

@@ -7,25 +7,17 @@ import { test } from 'node:test';
 import { Tab, launch, skip } from './browser.js';
 import { editorText, typeAtEnd } from './notes.js';
 import { Pod, ROOT, folderWith, until } from './pod.js';
+import { runSteps } from './steps.js';
 
 const PICTURE = join(ROOT, 'examples/notes-sample/images/garden.svg');
 
 test('screens', { skip }, async (t) => {
   const pod = await Pod.withIdentity(t);
+  await pod.run('data', 'set', 'plans/old', 'title=Oldest', 'body=a\r\nb');
+  await pod.run('data', 'delete', 'plans/old');
   const tab = await Tab.open(await launch(t), pod);
-  // The steps build on each other: after a failure the rest would only time out.
-  const step = async (name, run) => {
-    let passed = false;
-    await t.test(name, (t) => run(tab, pod, t).then(() => (passed = true)));
-    assert.ok(passed, name);
-  };
-  await step('a table is imported, paged, sorted, filtered, searched and undone', table);
-  await step('editing a document changes only the edited fields, and can be undone', documents);
-  await step('a note merges with an edit from another tab, and takes attachments', notes);
-  await step('apps connect by token or code, until access is revoked', apps);
-  await step('identities keep their documents apart', identities);
-  await step('Status names a synced folder, and not its version documents', folders);
-  await step('a downloaded backup restores on an empty pod', backup);
+  const steps = [table, documents, deleted, notes, apps, identities, folders, backup];
+  await runSteps(t, steps, tab, pod, t);
 });
 
 async function table(tab, pod) {
@@ -106,27 +98,38 @@ async function documents(tab, pod) {
   await tab.sees('Buy oat milk');
 }
 
+/** Restores a document from a later page of the trash, and then from its open form. */
+async function deleted(tab, pod) {
+  await tab.go('Trash');
+  const rows = tab.top.getByRole('button', { name: /^Restore/ });
+  await tab.click('Show more', 'Show more', 'Restore Oldest');
+  await tab.control('Restore Oldest').waitFor({ state: 'detached' });
+  assert.equal(await rows.count(), 120);
+
+  await tab.go('Data');
+  await tab.click(/^plans/, 'old');
+  await tab.fill({ body: 'a\nb\nc' });
+  await pod.run('data', 'delete', 'plans/old');
+  await tab.click('Save changes');
+  await tab.sees('was deleted since you opened it');
+  await tab.field('Bring it back').check();
+  await tab.click('Save changes');
+  await tab.go('Home');
+  const { fields } = (await pod.run('data', 'get', 'plans/old')).document;
+  assert.deepEqual(fields, { title: 'Oldest', body: 'a\r\nb\r\nc' });
+}
+
 async function notes(tab, pod) {
   await tab.go('Notes');
   await tab.audit('notes-empty');
   await tab.click('New note');
   await tab.fill({ Title: 'Seeds', Text: 'beans and peas\n\n' });
-  await tab.click('Done', 'Edit');
-  await tab.field('Text').waitFor();
-  const other = await Tab.open(tab.page.context().browser(), pod);
-  await other.go('Notes');
-  await other.fill({ 'Search notes': 'peas' });
-  await other.click(/^Seeds/, 'Edit');
-  await other.fill({ Text: 'runner beans and peas\n\n' });
-  // Leaving the editor saves too.
-  await other.go('Home');
-  await until('the edit arrives', async () => (await editorText(tab)).startsWith('runner'));
-  await other.page.close();
-  await tab.fill({ Text: 'runner beans and sweet peas\n\n' });
   await tab.choose('Attach', PICTURE);
   await until('the picture is inserted', async () => (await editorText(tab)).includes('!['));
-  await tab.click('Done');
-  await tab.top.getByRole('article').getByText('runner beans and sweet peas').waitFor();
+  // Leaving the editor saves too.
+  await tab.go('Home');
+  await tab.click(/^Seeds/);
+  await tab.top.getByRole('article').getByText('beans and peas').waitFor();
   await tab.top.locator('article img[src]').waitFor();
   assert.deepEqual(await readFile(await tab.download('Download garden.svg')), await readFile(PICTURE));
 

@@ -9,6 +9,7 @@ import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { editorText, typeAtEnd } from './notes.js';
 import { approve, launchFor, newPhone } from './phone.js';
 import { Pod, folderWith, until } from './pod.js';
+import { runSteps } from './steps.js';
 
 const TRIP = ['--space', 'Trip'];
 
@@ -34,7 +35,7 @@ test('shared documents are neither overwritten nor overlooked', { skip: skip || 
   await phone.click('Link this device', 'Link');
   await approve(laptop, phone);
   const world = { host, ana, ben, laptop, phone };
-  for (const step of [saveForms, saveNotes, conflictOffline, unavailableSpace, recover]) await step(world, t);
+  await runSteps(t, [saveForms, saveNotes, conflictOffline, unavailableSpace, recover], world, t);
 });
 
 async function openForm(tab) {

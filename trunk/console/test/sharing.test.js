@@ -9,8 +9,9 @@ import { Tab, skip } from './browser.js';
 import { answerFolderDialog } from './folder-dialog.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { editorText, typeAtEnd } from './notes.js';
-import { launchFor, newPhone } from './phone.js';
+import { launchFor, newPhone, restart } from './phone.js';
 import { Pod, ROOT, folderWith, until } from './pod.js';
+import { runSteps } from './steps.js';
 
 const PHOTO = join(ROOT, 'trunk/console/phone/icon.png');
 const VAULT = {
@@ -37,7 +38,7 @@ test('a note is shared with a person who has only a phone', { skip: skip || skip
   const read = () => readFile(join(vault, 'Shopping.md'), 'utf8').catch(() => '');
   const fileHas = (text) => until(`the file has ${text}`, async () => (await read()).includes(text));
   const steps = [syncVault, tick, share, typeTogether, workOffline, restore, shareFolder, unshare];
-  for (const step of steps) await step({ host, ana, ben, fileHas });
+  await runSteps(t, [...steps, keepOffline], { host, ana, ben, fileHas });
   assert.deepEqual([...ana.errors, ...ben.errors], []);
 });
 
@@ -83,6 +84,9 @@ async function typeTogether({ ana, ben }) {
   for (const tab of [ana, ben]) await tab.click('Edit');
   await Promise.all([typeAtEnd(ana, ' tea'), typeAtEnd(ben, ' rice')]);
   await Promise.all([typed(ana, 'rice'), typed(ben, 'tea')]);
+  for (const [tab, name] of [[ana, 'Ben'], [ben, 'Ana']]) {
+    await tab.field('Text').locator(`.peer[data-name=${name}]`).waitFor({ state: 'attached' });
+  }
 }
 
 /** Each reaches the other only through the cloud peer. */
@@ -144,4 +148,20 @@ async function unshare({ ana, ben, fileHas }) {
   for (const text of ['[x] leeks', 'tea', 'rice', 'jam', 'salt', 'icon.png']) await fileHas(text);
   await ben.go('Notes');
   await ben.sees('No notes yet');
+}
+
+async function keepOffline({ host, ben }) {
+  const openScan = async () => {
+    await ben.go('Files');
+    for (const name of ['Receipts', 'scan.bin']) await open(ben, name);
+  };
+  await ben.go('Settings');
+  await ben.sees('Ready for offline use');
+  await openScan();
+  await ben.field('Keep offline').check();
+  await ben.sees('Available offline');
+  await host.stop();
+  await restart(ben);
+  await openScan();
+  assert.ok(VAULT['Receipts/scan.bin'].equals(await readFile(await ben.download('Download'))));
 }

@@ -7,6 +7,7 @@ import { NativePod } from '../../../sdk/js/test/native.js';
 import { Tab, launch, skip } from './browser.js';
 import { Pod, folderWith, until } from './pod.js';
 import { freePort } from './ports.js';
+import { runSteps } from './steps.js';
 
 const TRIP = ['--space', 'Trip'];
 const NAME = '<b>Ben</b>';
@@ -21,7 +22,7 @@ test('spaces: invites, shared data, proposals, members and the inbox', { skip },
   const host = await Pod.configured(t, { browsers: `127.0.0.1:${await freePort()}` }, '--host');
   await ana.run('peer', 'add', (await host.run('admin', 'invite', 'create')).url);
   const tab = await Tab.open(await launch(t), ana);
-  for (const step of [invite, share, review, conflicts, unshare, manage, inbox]) await step(tab, ana, ben, host);
+  await runSteps(t, [invite, share, review, conflicts, unshare, manage, inbox], tab, ana, ben, host);
 });
 
 async function invite(tab, _ana, ben) {

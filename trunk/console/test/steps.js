@@ -1,0 +1,14 @@
+// Journeys as sequences of subtests.
+
+import assert from 'node:assert/strict';
+
+export const LONG = Boolean(process.env.RHIZOME_LONG);
+
+/** Calls each step with `args`. A failure ends the journey: later steps would only time out. */
+export async function runSteps(t, steps, ...args) {
+  for (const step of steps) {
+    let passed = false;
+    await t.test(step.name, () => step(...args).then(() => (passed = true)));
+    assert.ok(passed, `step ${step.name} failed`);
+  }
+}
