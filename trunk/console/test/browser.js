@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path';
 import jsQR from 'jsqr';
 import { chromium } from 'playwright-core';
 import { FRUGAL } from '../../../sdk/js/test/browser/flags.js';
-import { TIMEOUT_MS } from './pod.js';
+import { TIMEOUT_MS, until } from './pod.js';
 import { LONG } from './steps.js';
 
 export const DESKTOP = { width: 1280, height: 800 };
@@ -128,6 +128,12 @@ export class Tab {
 
   sees(text) {
     return this.#explain(this.top.getByText(text).filter({ visible: true }).first().waitFor());
+  }
+
+  /** Waits until the image at `locator` is decoded. A live view may replace it meanwhile. */
+  seesImage(locator) {
+    const isDecoded = (image) => image.decode().then(() => true, () => false);
+    return this.#explain(until('the image is shown', () => locator.evaluate(isDecoded)));
   }
 
   seesError() {

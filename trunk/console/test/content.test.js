@@ -20,7 +20,6 @@ const SVG = `<svg xmlns="http://www.w3.org/2000/svg" width="90" height="90">
 const file = (name, content) => ({ name, mimeType: 'text/plain', buffer: Buffer.from(content) });
 const open = (tab, name) => tab.top.getByRole('link', { name }).first().click();
 const closed = (tab) => tab.page.locator('dialog').first().waitFor({ state: 'detached' });
-const decoded = (locator) => locator.evaluate((image) => image.decode());
 
 test('content is edited in the console', { skip }, async (t) => {
   const dir = await folderWith('Stuff', { 'plan.txt': 'First', 'a.png': PICTURE, 'b.svg': SVG });
@@ -140,10 +139,10 @@ async function syncFolder(tab, pod, dir) {
 }
 
 async function useFiles(tab, pod, dir) {
-  await decoded(tab.control('a.png').locator('img'));
+  await tab.seesImage(tab.control('a.png').locator('img'));
   await tab.audit('files-grid');
   await open(tab, 'b.svg');
-  await decoded(tab.top.getByAltText('b.svg'));
+  await tab.seesImage(tab.top.getByAltText('b.svg'));
   assert.equal(await tab.page.evaluate(() => localStorage.ran), undefined);
   await tab.click('Close');
   await open(tab, 'plan.txt');
@@ -192,7 +191,7 @@ async function keepOffline(laptop, phone, host, dir) {
     await open(phone, name);
   };
   await browse('a.png');
-  await decoded(phone.top.getByAltText('a.png'));
+  await phone.seesImage(phone.top.getByAltText('a.png'));
   await phone.audit('file-preview');
   await phone.click('Close');
   await phone.choose('Upload', file('camera.png', Buffer.concat([PICTURE, PICTURE])));
@@ -209,7 +208,7 @@ async function keepOffline(laptop, phone, host, dir) {
   await phone.sees('This file is not saved here');
   await phone.click('Close');
   await open(phone, /^a\.png/);
-  await decoded(phone.top.getByAltText('a.png'));
+  await phone.seesImage(phone.top.getByAltText('a.png'));
   await phone.click('Close');
   await phone.go('Settings');
   await phone.click('Free up space');

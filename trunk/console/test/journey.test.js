@@ -78,10 +78,8 @@ async function importVault(tab) {
   await tab.audit('note');
 }
 
-async function seesPicture(tab, alt = 'The four beds') {
-  await until('the picture is shown', () =>
-    tab.top.getByAltText(alt).evaluate((image) => image.naturalWidth > 0),
-  );
+function seesPicture(tab, alt = 'The four beds') {
+  return tab.seesImage(tab.top.getByAltText(alt));
 }
 
 async function addHost(tab, invitation) {

@@ -141,7 +141,12 @@ async function notes(tab, pod) {
   await tab.click('Done', 'History');
   assert.equal(await tab.top.locator('ins').textContent(), 'See [[Seeds]]');
   await tab.click('Close', 'Seeds');
-  await tab.control('Download garden.svg').waitFor();
+  await tab.seesImage(tab.top.locator('article img'));
+
+  // A picture that could not be read appears later, although no document changes.
+  await tab.page.route('**/file.save', (route) => route.abort(), { times: 2 });
+  await tab.page.reload();
+  await tab.seesImage(tab.top.locator('article img'));
 }
 
 async function apps(tab) {

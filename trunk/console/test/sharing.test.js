@@ -24,8 +24,7 @@ const VAULT = {
 
 const open = (tab, name) => tab.top.getByRole('main').getByRole('link', { name }).first().click();
 const typed = (tab, text) => until(text, async () => (await editorText(tab)).includes(text));
-const seesPicture = (tab, index) =>
-  tab.top.locator('article img[src]').nth(index).evaluate((image) => image.decode());
+const seesPicture = (tab, index) => tab.seesImage(tab.top.locator('article img[src]').nth(index));
 
 test('a note is shared with a person who has only a phone', { skip: skip || skipHttps }, async (t) => {
   const vault = await folderWith('Vault', VAULT);

@@ -1,8 +1,10 @@
 // Hooks that load a value from the pod.
 
-import { useMemo, useState } from 'preact/hooks';
+import { useEffect, useMemo, useState } from 'preact/hooks';
 import { coalesce } from '../model/coalesce.ts';
 import { useAbortable, usePod } from './pod.ts';
+
+const RETRY_MS = { first: 1000, max: 30_000 };
 
 export interface LoadState<T> {
   /** The last value loaded for the current dependencies. A failed reload keeps it. */
@@ -49,5 +51,18 @@ export function useLive<T>(load: Load<T>, deps: unknown[]): LoadState<T> {
   const { monitor } = usePod();
   const state = useLoad(load, deps);
   useAbortable((signal) => monitor.on('data', signal, state.reload), [monitor, state.reload]);
+  return state;
+}
+
+/** Repeats a failed load with exponential backoff. */
+export function useRetry<T>(state: LoadState<T>): LoadState<T> {
+  const [failures, setFailures] = useState(0);
+  const [hasFailed, { reload }] = [Boolean(state.error), state];
+  useEffect(() => {
+    if (!hasFailed) return setFailures(0);
+    const retry = () => reload().then(() => setFailures(failures + 1));
+    const timer = setTimeout(retry, Math.min(RETRY_MS.first * 2 ** failures, RETRY_MS.max));
+    return () => clearTimeout(timer);
+  }, [hasFailed, reload, failures]);
   return state;
 }

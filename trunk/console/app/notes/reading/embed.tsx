@@ -2,7 +2,7 @@
 
 import { useMemo, useState } from 'preact/hooks';
 import { Loaded } from '../../components/blocks.tsx';
-import { useLive } from '../../hooks/load.ts';
+import { useLive, useRetry } from '../../hooks/load.ts';
 import { size } from '../../model/format.js';
 import { type Attachment, fieldsOf } from '../../model/values.js';
 import type { Backend } from '../../types.js';
@@ -47,7 +47,8 @@ export function Embed({ target, label }: { target: string; label: string }) {
 
 function Picture({ file, alt, width }: { file: Attachment; alt: string; width?: string }) {
   const { picture } = useSource();
-  const { value, error } = useLive(() => picture(file), [picture, file.link]);
+  // No event announces that the file, or a device that has it, has arrived.
+  const { value, error } = useRetry(useLive(() => picture(file), [picture, file.link]));
   const [broken, setBroken] = useState<string>();
   if (error || broken === file.link) {
     const cause = error instanceof Error ? error.message : 'this browser cannot read its format';
