@@ -7,7 +7,7 @@ import type { Api, Backend, Fields } from '../types.js';
 import { combineLines, growsInto } from './text.js';
 
 const HISTORY_MAX = 1000;
-const PRUNED = 'RZ-0108';
+export const PRUNED = 'RZ-0108';
 
 /** The time of a note's last save. */
 export const EDITED = 'editedMs';

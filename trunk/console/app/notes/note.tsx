@@ -16,6 +16,7 @@ import type { NoteSession } from './editing/session.ts';
 import { History } from './history.tsx';
 import { setTask } from './markdown/scan.ts';
 import { useObserved } from './observable.ts';
+import { Overlaps } from './overlaps/notice.tsx';
 import { Properties } from './properties/properties.tsx';
 import { Backlinks, Reader } from './reading/reader.tsx';
 import { SourceContext, useSourceOf } from './reading/source.ts';
@@ -142,6 +143,7 @@ function Notices({ session }: { session: NoteSession }) {
       {!document && !isNew && !hasEdits && !notice && (
         <Notice tone="warn">This note was deleted or moved. Typing here makes a copy.</Notice>
       )}
+      <Overlaps session={session} />
       {Boolean(document?.conflicts) && (
         <Notice tone="warn">
           This note has conflicting edits. <a href={href('conflicts')}>Compare them</a>
