@@ -151,3 +151,8 @@ test('the editor, the buffer and the stored text agree after random edits', () =
     }
   }
 });
+
+test('superscripts, subscripts and deletions are parsed only as bare tags', () => {
+  const parsed = notes.parseInline('m<sup>*2*</sup><sub>i</sub><del>x</del><sup id=a>b</sup>');
+  assert.equal(parsed.map(outline).join(''), 'msup(em(2))sub(i)s(x)<sup id=a>b</sup>');
+});

@@ -5,7 +5,7 @@ import { type Tree, isTag, parseMarkdown, textOf } from './tree.ts';
 /** How much of a note an excerpt is taken from. */
 export const EXCERPT_SOURCE_MAX = 400;
 
-const INLINE = new Set(['link', 'em', 'strong', 's', 'mark', 'code', 'hashtag', 'math']);
+const INLINE = new Set(['link', 'em', 'strong', 's', 'sub', 'sup', 'mark', 'code', 'hashtag', 'math']);
 
 /** The start of a note without markup, pictures, or a heading that repeats `title`. */
 export function excerpt(markdown: string, title?: string) {

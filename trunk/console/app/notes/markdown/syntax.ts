@@ -19,6 +19,7 @@ inline('math_block', /\$\$([^$]+)\$\$/);
 inline('math', /\$(?!\s)([^$\n`]+)(?<!\s)\$(?!\d)/);
 inline('anchor', /(?<!\S)\^([\w-]+)$/);
 inline('hardbreak', /<br ?\/?>/);
+for (const tag of ['sup', 'sub', 'del']) inline(tag, new RegExp(`<${tag}>([^<\\n]+)</${tag}>`));
 fenced('comment', '%%');
 fenced('math_block', '$$');
 

@@ -105,6 +105,10 @@ function leaves(token: Token): Tree[] {
     case 'math':
     case 'math_block':
       return [branch(type, [markup || content], content)];
+    case 'sup':
+    case 'sub':
+    case 'del':
+      return [branch(type === 'del' ? 's' : type, parseInline(content))];
     case 'anchor':
     case 'hr':
       return [branch(type, [], content)];

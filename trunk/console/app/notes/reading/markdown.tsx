@@ -9,7 +9,7 @@ import { Embed } from './embed.tsx';
 import { Link, TagLink } from './link.tsx';
 import { useSource } from './source.ts';
 
-const PLAIN = new Set('p blockquote ul li em strong s mark code thead tbody tr'.split(' '));
+const PLAIN = new Set('p blockquote ul li em strong s sub sup mark code thead tbody tr'.split(' '));
 
 const TONES = [
   ['good', /^(tip|hint|important|success|check|done)$/],
