@@ -5,10 +5,7 @@ import { Dom } from '../components/bridge.tsx';
 import { LinkButton } from '../components/controls.tsx';
 import { useLive } from '../hooks/load.ts';
 import { usePod, useStatus } from '../hooks/pod.ts';
-import { OWN_APP } from '../model/documents.js';
 import { UNKNOWN } from '../model/safety.js';
-import { fieldsOf, titleOf } from '../model/values.js';
-import { excerpt } from '../notes/markdown/plain.ts';
 import { ItemRow, itemKey } from '../search/item.tsx';
 import { Finder } from '../search/screen.tsx';
 import { Warnings } from '../share/mark.tsx';
@@ -74,17 +71,16 @@ function Recent() {
 }
 
 function recentRow(found: Awaited<ReturnType<typeof recentItems>>['items'][number]) {
-  const { path, fields, place, updated_ms: updated } = found;
-  const item = { app: OWN_APP, path, space: place.space?.id };
-  const [title, { body }] = [titleOf(fields, 'Untitled'), fieldsOf(fields)];
+  const { title, text, place, changedMs } = found;
+  const item = { ...found, space: place.space?.id };
   return (
     <ItemRow
       key={itemKey(item)}
       item={item}
       space={place.space}
       title={title}
-      text={typeof body === 'string' && excerpt(body, title)}
-      time={updated ? <Time ms={updated} /> : null}
+      text={text}
+      time={changedMs ? <Time ms={changedMs} /> : null}
     />
   );
 }

@@ -7,7 +7,7 @@ import { hasCode } from './error.js';
 export const OWN_APP = 'org.rhizome.pod';
 
 /** Holds the versions of synced files, which are not collections to the user. */
-const FILES_APP = 'org.rhizome.files';
+export const FILES_APP = 'org.rhizome.files';
 
 /** The pod's own records, which it neither counts nor searches. */
 const INTERNAL = /^(imports|quarantine)(\/|$)/;
@@ -17,7 +17,7 @@ export const isUserData = ({ app, path }) =>
   app !== FILES_APP && (app !== OWN_APP || !INTERNAL.test(path));
 
 /** @param {string} app */
-export const appName = (app) => (app === OWN_APP ? 'Personal' : app);
+export const appName = (app) => (app === OWN_APP ? 'Personal' : app === FILES_APP ? 'Files' : app);
 
 export const newId = () => crypto.randomUUID().replaceAll('-', '').slice(-20);
 

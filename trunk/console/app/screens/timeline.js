@@ -1,11 +1,11 @@
 // The timeline: recent changes from all devices and apps.
 
-/** @import { Api, Context } from '../types.js' */
+/** @import { Api, Context, Ref } from '../types.js' */
 import { openDocument } from '../data/drawer.js';
-import { documentOf, plainSummary } from '../model/changes.ts';
-import { appName, findDocument } from '../model/documents.js';
+import { PATH, documentOf, plainSummary } from '../model/changes.ts';
+import { FILES_APP, appName, findDocument } from '../model/documents.js';
 import { capitalize, dateTime, size } from '../model/format.js';
-import { titleOf } from '../model/values.js';
+import { fieldsOf, titleOf } from '../model/values.js';
 import { byPlace } from '../spaces/place-picker.tsx';
 import { durabilityBadge, empty, facts, page, row, time } from '../ui/blocks.js';
 import { button, searchBox } from '../ui/controls.js';
@@ -29,19 +29,15 @@ function changes(context) {
   const titles = new Map();
   /** @param {Api['Entry']} entry */
   const withTitle = async (entry) => {
-    const ref = documentOf(entry);
-    const summary = plainSummary(entry);
-    if (!ref) return { entry, text: summary };
-    const key = `${ref.app} ${ref.path}`;
-    const title =
-      titles.get(key) ??
-      findDocument(context.backend, ref).then(
-        (found) => titleOf(found?.fields, ''),
-        () => '',
-      );
-    titles.set(key, title);
-    const name = (await title).slice(0, 80);
-    return { entry, text: name ? summary.replace(ref.path, () => `“${name}”`) : summary };
+    const [{ app }, summary] = [entry, plainSummary(entry)];
+    if (!app) return { entry, text: summary };
+    const names = new Map();
+    for (const path of summary.match(PATH) ?? []) {
+      const key = `${app} ${path}`;
+      if (!titles.has(key)) titles.set(key, nameOf(context, { app, path }));
+      names.set(path, await titles.get(key));
+    }
+    return { entry, text: summary.replace(PATH, (path) => names.get(path)) };
   };
   const load = async () => {
     /** @type {Api['Entry'][]} */
@@ -72,6 +68,16 @@ function changes(context) {
     list.reload();
   });
   return [search, h('div.card', list)];
+}
+
+/**
+ * A document's title or a file's path in quotes, or else the document's path.
+ * @type {(context: Context, ref: Ref) => Promise<string>}
+ */
+async function nameOf({ backend }, ref) {
+  const fields = fieldsOf((await findDocument(backend, ref).catch(() => null))?.fields);
+  const name = ref.app === FILES_APP && fields.path ? String(fields.path) : titleOf(fields, '');
+  return name ? `“${name.slice(0, 80)}”` : ref.path;
 }
 
 /** @param {Api['Entry']} entry */

@@ -1,7 +1,8 @@
 // An index of all notes, in memory. Recent notes load first, and the rest a page at a time.
 // It rescans instead of subscribing: a subscription holds every text, and the changes feed omits
-// edits made offline.
+// edits made offline. Between scans, it reads the notes that the end of the log names.
 
+import { findChanged, latestChanges } from '../../model/changes.ts';
 import { coalesce } from '../../model/coalesce.ts';
 import { type Place, fromPlaces } from '../../share/places.ts';
 import type { Api, Backend, Context } from '../../types.js';
@@ -13,6 +14,7 @@ import { LinkIndex } from './links.ts';
 const RECENT = 30;
 const PAGE = 250;
 const REDRAW_MS = 1000;
+const LOG_PAUSE_MS = 2000;
 
 /** The pause between scans grows with their cost: 2 s for 500 notes, 80 s for 20,000. */
 const PAUSE_MS_PER_NOTE = 4;
@@ -27,6 +29,8 @@ export class Catalog extends Observable {
   #backend: Backend;
   /** Tells whether a document has changed since its entry was made. */
   #stamps = new WeakMap<Entry, string>();
+  /** By space, the logged changes that the index has. */
+  #logged = new Map<string | undefined, Set<string>>();
   #nextScanMs = 0;
   #isFollowing = false;
   /** The last scan, unless data has changed since it began. */
@@ -49,9 +53,15 @@ export class Catalog extends Observable {
       await this.#loadRecent().catch(() => {});
       scanLater();
     });
+    const followLog = coalesce(async () => {
+      if (signal.aborted || this.index.entries.length * PAUSE_MS_PER_NOTE < LOG_PAUSE_MS) return;
+      await fromPlaces(this.#backend, (place) => this.#loadLogged(place)).catch(() => {});
+      await new Promise((resolve) => setTimeout(resolve, LOG_PAUSE_MS));
+    });
     const changed = () => {
       this.#scanning = undefined;
       update();
+      followLog();
     };
     monitor.on('data', signal, changed);
     signal.addEventListener('abort', () => (this.#isFollowing = false));
@@ -120,6 +130,16 @@ export class Catalog extends Observable {
       return (await place.backend.call('data.query', request)).documents;
     });
     for (const item of items) this.record({ path: item.path, space: item.place.space?.id }, item);
+  }
+
+  async #loadLogged({ backend, space, shows }: Place) {
+    const [changes, known] = [await latestChanges(backend), this.#logged.get(space?.id)];
+    const paths = changes.filter(({ key }) => !known?.has(key)).map(({ path }) => path);
+    for (const path of new Set(paths.filter((it) => /^notes\/[^/]+$/.test(it) && shows(it)))) {
+      this.record({ path, space: space?.id }, await findChanged(backend, path));
+    }
+    this.#logged.set(space?.id, new Set(changes.map(({ key }) => key)));
+    return [];
   }
 
   #put(document: Api['Document'], space?: string) {
