@@ -42,6 +42,7 @@ export type Methods = {
     answer: Api['FolderAddAnswer'];
     event: never;
   };
+  'console.site.publish': Methods['site.publish'];
   'console.export': { request: { to: string }; answer: { complete: boolean }; event: never };
 };
 

@@ -1,9 +1,10 @@
 // Creates folders, and syncs them with a directory of this computer.
 
 import { useState } from 'preact/hooks';
-import { ErrorNotice, Loaded, Notice } from '../components/blocks.tsx';
+import { Loaded, Notice } from '../components/blocks.tsx';
 import { Form } from '../components/controls.tsx';
 import { openDialog } from '../components/dialog.tsx';
+import { PickedFolder } from '../components/picked-folder.tsx';
 import { useLoad } from '../hooks/load.ts';
 import { usePod } from '../hooks/pod.ts';
 import { count, size } from '../model/format.js';
@@ -21,24 +22,16 @@ export function newFolder(context: Context) {
 
 /** Without `folder`, the directory's name decides which folder it creates or joins. */
 export function syncFolder(context: Context, folder?: Folder) {
-  openDialog(context, 'Sync a folder', (close) => <Pick folder={folder} close={close} />);
+  openDialog(context, 'Sync a folder', (close) => (
+    <PickedFolder purpose="sync" onCancel={close}>
+      {(dir) => <Confirm {...{ dir, folder, close }} />}
+    </PickedFolder>
+  ));
 }
 
-type Props = { folder?: Folder; close: () => void };
+type Props = { dir: string; folder?: Folder; close: () => void };
 
-function Pick(props: Props) {
-  const { backend } = usePod();
-  const { value, error } = useLoad(async (signal) => {
-    const { dir } = await backend.call('console.folder.pick', {}, { signal });
-    if (!dir) props.close();
-    return dir;
-  }, []);
-  if (error) return <ErrorNotice error={error} />;
-  if (value) return <Confirm {...props} dir={value} />;
-  return <p role="status">Choose a folder in the window that opened. It may be behind this one.</p>;
-}
-
-function Confirm({ dir, folder, close }: Props & { dir: string }) {
+function Confirm({ dir, folder, close }: Props) {
   const { backend, monitor } = usePod();
   const [notes, setNotes] = useState(folder?.notes ?? false);
   const request = { dir, notes, name: folder?.name, space: folder?.space };

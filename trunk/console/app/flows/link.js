@@ -83,8 +83,27 @@ function phoneNotice(phone) {
     phone.state === 'no-app'
       ? 'Phones cannot link yet: ask your cloud peer’s operator to install the phone app.'
       : 'To link a phone, first connect to a cloud peer that has a secure (HTTPS) address.',
+    phone.state !== 'no-app' && peerSources(),
   );
 }
+
+const peerSources = () =>
+  h(
+    'details',
+    h('summary', 'Where do I get a cloud peer?'),
+    h('p', 'Rhizome does not come with one. There are two ways to get an invitation:'),
+    h(
+      'ul',
+      h('li', 'Ask a friend or an organization that runs one. It can serve many people.'),
+      h(
+        'li',
+        'Run your own on a Linux server with a domain name. Install Rhizome there, and run ',
+        h('code', 'sudo rhizome serve setup --domain DOMAIN --email EMAIL'),
+        '. The manual has the steps under “Run a cloud peer”.',
+      ),
+    ),
+    h('p', 'Then enter the invitation under Devices → Add a cloud peer.'),
+  );
 
 /** @param {string} server */
 export const trustNotice = (server) =>
@@ -105,6 +124,7 @@ export function addPeer({ backend, monitor }) {
       'A cloud peer keeps an encrypted copy and passes changes between your devices. It sees your IP address, when you sync and how much. It cannot read your documents.',
     ),
     field('Invitation', address, 'You get this from the person or provider who runs the peer.'),
+    peerSources(),
   ];
   modal.show(
     form({ submit: 'Add peer' }, fields, async (report) => {

@@ -32,11 +32,9 @@ export function automaticBackupsCard(context) {
 
 /** @type {(context: Context, title: string) => Node} */
 function suggestion(context, title) {
-  const text = [
-    'Keep dated, encrypted backups in a folder, ideally on another disk. Each adds only what changed. For S3 or IPFS, run ',
-    h('code', 'rhizome pin'),
-    ' in a terminal.',
-  ];
+  const text =
+    'Keep dated, encrypted backups in a folder, ideally on another disk. ' +
+    'Each adds only what changed.';
   return row('folder', title, text, button('Set up backups', () => edit(context)));
 }
 

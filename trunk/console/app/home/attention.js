@@ -9,12 +9,13 @@ import { saveKit, testRecovery } from '../flows/kit.js';
 import { addPeer, linkDevice } from '../flows/link.js';
 import { recover } from '../flows/recover.js';
 import { presence, thisDevice } from '../model/devices.js';
-import { ago, capitalize, count } from '../model/format.js';
+import { ago, count } from '../model/format.js';
 import { durableDevices } from '../model/safety.js';
 import { card, row } from '../ui/blocks.js';
 import { button, linkButton } from '../ui/controls.js';
 import { withStatus } from '../ui/live.js';
 import { href } from '../ui/route.js';
+import { warningRow } from './warning.ts';
 
 /** @param {Context} context */
 export const attention = (context) =>
@@ -71,16 +72,7 @@ function faults(context, { state, storage, devices, troubled = [], warnings = []
     // Conflicts have a row of their own, with a button.
     ...warnings
       .filter(({ what }) => what !== 'conflicts')
-      .map(({ what, detail, action }) =>
-        what === 'backup'
-          ? row('backup', 'Check your backups', capitalize(detail ?? ''), linkButton('Review backups', href('backup')))
-          : row(
-              'warn',
-              what === 'space' ? `Space ${detail}` : capitalize(detail ?? what),
-              action && `Try: ${action}`,
-              what === 'space' && linkButton('Review spaces', href('spaces')),
-            ),
-      ),
+      .map((warning) => warningRow(context, warning)),
     ...troubled.map((other) =>
       row('person', `Identity ${other.name}`, other.reason, linkButton('Switch identity', href('settings'))),
     ),

@@ -2,16 +2,23 @@
 
 /** @import { Context, Methods } from '../types.js' */
 /** @typedef {Methods['site.unpublish']['answer']} Site */
+import { addPeer } from '../flows/link.js';
 import { capitalize, dateTime, size } from '../model/format.js';
+import { cloudPeers, publishSite } from '../sites/publish.tsx';
 import { badge, card, empty, notice, page, row } from '../ui/blocks.js';
 import { button, formDialog } from '../ui/controls.js';
 import { dialog } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
-import { deferred, live } from '../ui/live.js';
+import { deferred, live, withStatus } from '../ui/live.js';
 
 /** @param {Context} context */
 export function sites(context) {
-  const none = empty('sites', 'No sites', 'To publish a folder, run: rhizome site publish FOLDER');
+  const none = empty('sites', 'No sites', 'A cloud peer can serve a folder as a website.');
+  const action = withStatus(context, (status) =>
+    cloudPeers(status).length > 0
+      ? button('Publish a folder', () => publishSite(context), { kind: 'primary' })
+      : button('Add a cloud peer', () => addPeer(context)),
+  );
   /** @type {() => Promise<void>} */
   const reload = () => list.reload();
   /** @param {Methods['site.list']['answer']} answer */
@@ -22,7 +29,8 @@ export function sites(context) {
       : unreachable.length === 0 && card('Your sites', none),
   ];
   const list = live(context, () => context.backend.call('site.list', {}), render);
-  return page('Sites', 'Folders that you have made public. Anyone can read them.', list);
+  const subtitle = 'Folders that you have made public. Anyone can read them.';
+  return page('Sites', subtitle, h('div.actions', action), list);
 }
 
 /** @type {(context: Context, site: Site, reload: () => Promise<void>) => Node} */
@@ -43,6 +51,7 @@ function siteRow(context, { name, state, url, version, reason, stored_bytes: sto
     isPublic && url ? h('a', { href: url, target: '_blank', rel: 'noreferrer' }, name) : name,
     [isPublic && `Version ${version}`, `${size(stored)} stored`, reason].filter(Boolean).join(' · '),
     badge(capitalize(state.replace('-', ' ')), isPublic ? 'good' : 'plain'),
+    isPublic && button('Update', () => publishSite(context, name), { label: `Update ${name}` }),
     isPublic && button('History', () => history(context, name, reload), { label: `History of ${name}` }),
     stored > 0 && button('Unpublish', unpublish, { label: `Unpublish ${name}` }),
   );
