@@ -5,6 +5,7 @@ import { layout } from './layout.js';
 import { Monitor } from './monitor.js';
 import { startShell } from './shell/shell.tsx';
 import { showSignedOut } from './shell/signed-out.tsx';
+import { applyTheme } from './shell/theme.ts';
 import { podBackend } from './transport/backend.ts';
 import { followRestarts, signIn } from './transport/session.ts';
 
@@ -14,6 +15,7 @@ const root = document.getElementById('app') ?? document.body;
 addEventListener('hashchange', () => location.hash.startsWith('#key=') && location.reload());
 
 try {
+  applyTheme();
   const connection = await signIn();
   const backend = podBackend(connection);
   const monitor = new Monitor(backend, await backend.call('status', {}));

@@ -3,6 +3,7 @@
 import './style.css';
 import { Monitor } from '../app/monitor.js';
 import { startShell } from '../app/shell/shell.tsx';
+import { applyTheme } from '../app/shell/theme.ts';
 import { errorNotice, splash } from '../app/ui/blocks.js';
 import { button } from '../app/ui/controls.js';
 import { toast } from '../app/ui/dialog.js';
@@ -29,6 +30,7 @@ async function start() {
   // A static site may not send `frame-ancestors`.
   if (top !== self) throw new Error('The app cannot run inside another page.');
   if (!isSecureContext) throw new Error('Open the app at its secure (HTTPS) address.');
+  applyTheme();
   const link = hasLink() ? location.href : undefined;
   if (link) history.replaceState(null, '', '#/');
   cacheApp();

@@ -4,6 +4,7 @@
 import { findDocument, newId } from '../model/documents.js';
 import { FormDraft } from '../model/drafts.js';
 import { attachmentsOf, fieldsOf, titleOf, valueText } from '../model/values.js';
+import { StoredDraft } from '../records/drafts.ts';
 import { confirmDelete } from '../share/delete.tsx';
 import { facts, notice } from '../ui/blocks.js';
 import { button, field, form, input, tabs } from '../ui/controls.js';
@@ -19,9 +20,10 @@ export async function openDocument(context, ref, tab) {
   const { backend, monitor } = context;
   const found = await findDocument(backend, ref);
   const fields = fieldsOf(found?.fields);
-  const [editor, files, title] = [fieldEditor(fields), attachmentsOf(fields), titleOf(fields, ref.path)];
-  const drawer = dialog(title, { shape: 'drawer', hasEdits: editor.hasEdits });
-  const [draft, obstacle] = [new FormDraft(backend, ref, fields), h('div.region', { role: 'alert' })];
+  const [files, title] = [attachmentsOf(fields), titleOf(fields, ref.path)];
+  const { editor, drawer } = editorDrawer(context, title, ref, fields);
+  const draft = new FormDraft(backend, ref, editor.original);
+  const obstacle = h('div.region', { role: 'alert' });
   const save = async () => {
     const edits = [...editor.changed(), ...editor.removed().map((name) => [name, undefined])];
     const stored = edits.length > 0 && (await draft.save(Object.fromEntries(edits)));
@@ -40,7 +42,7 @@ export async function openDocument(context, ref, tab) {
   drawer.show(
     tabs(
       {
-        ...(found && {
+        ...((found || editor.hasEdits()) && {
           Fields: () =>
             form({ submit: 'Save changes', extra }, [facts({ Path: ref.path }), editor.element, obstacle], save),
         }),
@@ -51,6 +53,22 @@ export async function openDocument(context, ref, tab) {
       tab,
     ),
   );
+}
+
+/**
+ * A drawer whose edits stay in the browser until it closes.
+ * @param {Context} context
+ * @param {string} title
+ * @param {Ref} ref The document, or the collection of a new one.
+ * @param {Fields} fields
+ */
+function editorDrawer({ monitor, space }, title, { app, path }, fields) {
+  /** @type {Parameters<typeof fieldEditor>[1]} */
+  const stored = new StoredDraft(space ?? monitor.status.identity?.id, 'data', app, path);
+  const editor = fieldEditor(fields, stored);
+  const drawer = dialog(title, { shape: 'drawer', hasEdits: editor.hasEdits });
+  drawer.signal.addEventListener('abort', () => stored.keep(null));
+  return { editor, drawer };
 }
 
 /** @param {'deleted' | Fields} stored */
@@ -72,13 +90,14 @@ function notSaved(stored) {
 }
 
 /** @type {(context: Context, app: string, collection?: string) => void} */
-export function createDocument({ backend, monitor, space }, app, collection) {
-  const [target, id, editor] = [
+export function createDocument(context, app, collection) {
+  const { backend, monitor, space } = context;
+  const [target, id] = [
     input({ value: collection }),
     input({ required: false, placeholder: 'Generated if empty' }),
-    fieldEditor({}),
   ];
-  const drawer = dialog('New document', { shape: 'drawer', hasEdits: editor.hasEdits });
+  const parent = { app, path: collection ?? '' };
+  const { editor, drawer } = editorDrawer(context, 'New document', parent, {});
   drawer.show(
     form(
       { submit: 'Create' },

@@ -1,7 +1,9 @@
 // A form with one control per field. It reports only the fields that the user changed.
 
 /** @import { Fields } from '../types.js' */
+/** @import { StoredDraft } from '../records/drafts.ts' */
 import { attachmentsOf, fieldNames, fieldsOf, isNumber, parseExact, summary, withLineBreaksOf } from '../model/values.js';
+import { notice } from '../ui/blocks.js';
 import { VERBATIM, button, field, formDialog, input, select } from '../ui/controls.js';
 import { h } from '../ui/dom.js';
 
@@ -16,18 +18,33 @@ const NEW_VALUES = {
   JSON: () => null,
 };
 
-/** @param {Fields} original */
-export function fieldEditor(original) {
+/**
+ * @typedef {object} Draft
+ * @property {Fields} base The document as it was loaded. A save merges against it.
+ * @property {[string, unknown][]} added New fields, each with a value of its type.
+ * @property {string[]} removed
+ * @property {[string, string][]} form The text of each edited field.
+ */
+
+/**
+ * @param {Fields} loaded
+ * @param {StoredDraft<Draft>} stored
+ */
+export function fieldEditor(loaded, stored) {
+  const restored = stored.restore();
+  const [original, added] = [restored?.base ?? loaded, new Map(restored?.added)];
   /** @type {Map<string, Control & { initial?: string }>} */
   const controls = new Map();
-  const list = h('div.stack');
+  const list = h('div.stack', { oninput: () => keep() });
   /** @type {(name: string, value: unknown, isNew: boolean) => void} */
   const add = (name, value, isNew) => {
     const control = controlFor(value);
     controls.set(name, { ...control, initial: isNew ? undefined : control.box.value });
     const remove = () => {
       controls.delete(name);
+      added.delete(name);
       item.remove();
+      keep();
     };
     const item = h(
       'div.field-row',
@@ -44,16 +61,32 @@ export function fieldEditor(original) {
     const [name, type] = [input(), select(Object.keys(NEW_VALUES).map((one) => [one]))];
     formDialog('Add a field', { submit: 'Add' }, [field('Field name', name), field('Type', type)], () => {
       if (controls.has(name.value)) throw new Error(`There is already a field “${name.value}”.`);
-      add(name.value, NEW_VALUES[type.value](), true);
+      added.set(name.value, NEW_VALUES[type.value]());
+      add(name.value, added.get(name.value), true);
+      keep();
     });
   };
-  for (const name of fieldNames(original)) add(name, original[name], false);
+  for (const name of fieldNames(original)) {
+    if (!added.has(name) && !restored?.removed.includes(name)) add(name, original[name], false);
+  }
+  for (const [name, value] of added) add(name, value, true);
+  const typed = new Map(restored?.form);
+  for (const [name, { box }] of controls) box.value = typed.get(name) ?? box.value;
   const edited = () => [...controls].filter(([, { box, initial }]) => box.value !== initial);
   const removed = () => Object.keys(original).filter((name) => !controls.has(name));
+  const hasEdits = () => edited().length + removed().length > 0;
+  const keep = () => {
+    /** @type {Draft['form']} */
+    const form = edited().map(([name, { box }]) => [name, box.value]);
+    const draft = { base: original, added: [...added], removed: removed(), form };
+    stored.keep(hasEdits() ? draft : null);
+  };
+  const note = restored && notice('plain', 'Your unsaved changes were restored.');
   return {
-    element: [list, h('div', button('Add a field', askForField, { icon: 'plus' }))],
+    original,
+    element: [note, list, h('div', button('Add a field', askForField, { icon: 'plus' }))],
     removed,
-    hasEdits: () => edited().length + removed().length > 0,
+    hasEdits,
     /** @returns {[string, unknown][]} */
     changed: () => edited().map(([name, control]) => [name, read(name, control)]),
   };

@@ -7,13 +7,12 @@ import { Field, Form } from '../components/controls.tsx';
 import { openDialog } from '../components/dialog.tsx';
 import { usePod } from '../hooks/pod.ts';
 import { newId } from '../model/documents.js';
-import { fieldsOf, parseExact, summary } from '../model/values.js';
+import { fieldsOf, summary } from '../model/values.js';
 import { placeOf } from '../share/places.ts';
 import type { Context, Fields } from '../types.js';
+import { StoredDraft } from './drafts.ts';
 import { isSame, listOf, textsOf } from './fields.ts';
 import { createItem, saveChanges } from './items.ts';
-
-const FORM_DRAFT_PREFIX = 'rhizome-form:';
 
 export type InputsProps<F> = { form: F; base: Fields; set: (change: Partial<F>) => void };
 
@@ -37,29 +36,21 @@ type Draft<F> = { id: string; base: Fields; form: F };
 
 export function openEditor<F>(context: Context, edit: Edit<F>) {
   const owner = edit.space ?? context.monitor.status.identity?.id;
-  const key = FORM_DRAFT_PREFIX + [owner, edit.collection, edit.id, edit.draft].join('/');
+  const stored = new StoredDraft<Draft<F>>(owner, edit.collection, edit.id, edit.draft);
   const { signal } = openDialog(
     context,
     edit.title,
-    (close) => <Editor edit={edit} draftKey={key} close={close} />,
-    { shape: 'drawer', hasEdits: () => localStorage.getItem(key) !== null },
+    (close) => <Editor edit={edit} stored={stored} close={close} />,
+    { shape: 'drawer', hasEdits: () => stored.hasEdits },
   );
-  signal.addEventListener('abort', () => localStorage.removeItem(key));
+  signal.addEventListener('abort', () => stored.keep(null));
 }
 
-export function eraseFormDrafts() {
-  const keys = Object.keys(localStorage).filter((key) => key.startsWith(FORM_DRAFT_PREFIX));
-  for (const key of keys) localStorage.removeItem(key);
-}
+type EditorProps<F> = { edit: Edit<F>; stored: StoredDraft<Draft<F>>; close: () => void };
 
-type EditorProps<F> = { edit: Edit<F>; draftKey: string; close: () => void };
-
-function Editor<F>({ edit, draftKey, close }: EditorProps<F>) {
+function Editor<F>({ edit, stored, close }: EditorProps<F>) {
   const context = usePod();
-  const restored = useMemo<Draft<F> | null>(
-    () => parseExact(localStorage.getItem(draftKey) ?? 'null'),
-    [],
-  );
+  const restored = useMemo(() => stored.restore(), []);
   const [{ id, base, form }, setDraft] = useState(
     () => restored ?? { id: edit.id ?? newId(), base: edit.fields, form: edit.toForm(edit.fields) },
   );
@@ -68,8 +59,7 @@ function Editor<F>({ edit, draftKey, close }: EditorProps<F>) {
   const set = (change: Partial<F>) => {
     const draft = { id, base, form: { ...form, ...change } };
     setDraft(draft);
-    if (isSame(draft.form, edit.toForm(base))) localStorage.removeItem(draftKey);
-    else localStorage.setItem(draftKey, JSON.stringify(draft));
+    stored.keep(isSame(draft.form, edit.toForm(base)) ? null : draft);
   };
   const save = async () => {
     const [path, changes] = [`${edit.collection}/${id}`, edit.toChanges(base, form)];

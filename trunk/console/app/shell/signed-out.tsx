@@ -6,6 +6,7 @@ import { Button, Field } from '../components/controls.tsx';
 import { hasCode } from '../model/error.js';
 import { TextBuffer } from '../notes/editing/buffer.ts';
 import { eraseDrafts, storedDrafts } from '../notes/editing/drafts.ts';
+import { eraseFormDrafts, formDraftTexts } from '../records/drafts.ts';
 
 export function showSignedOut(root: Element, error: unknown) {
   const isSignedOut = hasCode(error, 'permission-denied');
@@ -28,19 +29,24 @@ export function showSignedOut(root: Element, error: unknown) {
 }
 
 function Drafts() {
-  const drafts = storedDrafts();
+  const notes = storedDrafts().map(({ title, body }) => ({
+    label: title || 'Unsaved note',
+    text: body ? TextBuffer.fromJSON(body).text : '',
+  }));
+  const drafts = [...notes, ...formDraftTexts().map((text) => ({ label: 'Unsaved form', text }))];
   if (drafts.length === 0) return null;
   const discard = () => {
     if (!confirm('Discard the unsaved text?')) return;
     eraseDrafts();
+    eraseFormDrafts();
     location.reload();
   };
   return (
     <div class="stack leftovers">
-      <Notice tone="warn">This text was not saved. Sign in, then copy it into a note.</Notice>
-      {drafts.map(({ title, body }) => (
-        <Field label={title || 'Unsaved note'}>
-          <textarea readOnly rows={8} value={body ? TextBuffer.fromJSON(body).text : ''} />
+      <Notice tone="warn">This text was not saved. Sign in, then copy it from here.</Notice>
+      {drafts.map(({ label, text }) => (
+        <Field label={label}>
+          <textarea readOnly rows={8} value={text} />
         </Field>
       ))}
       <Button onClick={discard}>Discard</Button>

@@ -7,7 +7,8 @@ import { mount } from '../../app/components/bridge.tsx';
 import { OfflineCard } from '../../app/files/offline-controls.tsx';
 import { trustNotice } from '../../app/flows/link.js';
 import { size } from '../../app/model/format.js';
-import { eraseFormDrafts } from '../../app/records/editor.tsx';
+import { eraseFormDrafts } from '../../app/records/drafts.ts';
+import { appearanceCard } from '../../app/shell/theme.ts';
 import { card, notice, page, row } from '../../app/ui/blocks.js';
 import { button, formDialog } from '../../app/ui/controls.js';
 import { h } from '../../app/ui/dom.js';
@@ -30,6 +31,7 @@ export function settings(context, replica) {
     card('This device', live(context, load, storageRows, 'status')),
     isGuest(context.monitor.status) && guestCard(),
     mount(context, createElement(OfflineCard, {})),
+    appearanceCard(),
     trustNotice(location.host),
     button('Erase this device', () => confirmErase(context, replica), { icon: 'trash' }),
   );
