@@ -3,6 +3,7 @@
 // Another program can later serve the console's origin and read its storage. Each thumbnail is
 // therefore encrypted with a key derived from the hash of its picture.
 
+import { fromBase64 } from '../../../../sdk/js/src/attachments.js';
 import { base64 } from '../../../../sdk/js/src/values.js';
 import { dataUrl } from '../ui/files.js';
 import { BlobCache } from './blob-cache.ts';
@@ -54,7 +55,8 @@ function enqueue<T>(job: () => Promise<T>) {
 async function shrink(picture: Blob) {
   const bitmap = await createImageBitmap(picture).catch(() => undefined);
   if (!bitmap) return new Blob();
-  const canvas = new OffscreenCanvas(SIDE_PIXELS, SIDE_PIXELS);
+  const canvas = document.createElement('canvas');
+  canvas.width = canvas.height = SIDE_PIXELS;
   const pen = canvas.getContext('2d');
   if (!pen) throw new Error('cannot draw a thumbnail: the browser has no canvas');
   const side = Math.min(bitmap.width, bitmap.height);
@@ -64,7 +66,8 @@ async function shrink(picture: Blob) {
   pen.imageSmoothingQuality = 'medium';
   pen.drawImage(bitmap, left, top, side, side, 0, 0, SIDE_PIXELS, SIDE_PIXELS);
   bitmap.close();
-  return canvas.convertToBlob({ type: 'image/jpeg', quality: 0.75 });
+  // The asynchronous encoders wait for idle time, which can stall the queue for seconds.
+  return new Blob([fromBase64(canvas.toDataURL('image/jpeg', 0.75).split(',')[1])]);
 }
 
 async function cacheSlot(content: string) {

@@ -1,6 +1,7 @@
 // Which apps use which data, according to their grants, schemas and reducers.
 
 /** @import { Api, Context } from '../types.js' */
+import { FILES_APP, OWN_APP } from '../model/documents.js';
 import { card, row } from '../ui/blocks.js';
 import { h } from '../ui/dom.js';
 import { live } from '../ui/live.js';
@@ -31,9 +32,9 @@ async function uses({ backend }, grants) {
       add(owner, collection, `${app} can ${write.includes(entry) ? 'read and change' : 'read'} it`);
     }
   }
-  // Each app's latest schema. That of the importers is built in, and says nothing about use.
+  // Each app's latest schema. The built-in ones say nothing about use.
   const latest = new Map(schemas.map(({ app, collections }) => [app, collections]));
-  latest.delete('org.rhizome.pod');
+  for (const app of [OWN_APP, FILES_APP]) latest.delete(app);
   for (const [app, collections] of latest) {
     for (const { name, app: owner, collection, fields } of collections) {
       add(owner, collection, `${app} is set up to show ${fields.join(', ')}${name === collection ? '' : ` as ${name}`}`);

@@ -80,8 +80,7 @@ function heading(context, space) {
     h(
       'div.toolbar',
       backLink('spaces', 'All spaces'),
-      h('h2.title.grow.clip', space.name),
-      stateBadge(space),
+      h('div.grow', h('h2.title.clip', space.name), stateBadge(space)),
       button('', () => renameSpace(context, space), { kind: 'quiet', icon: 'edit', label: 'Rename space' }),
       button('Leave', () => leaveSpace(context, space), { kind: 'quiet' }),
     ),
