@@ -1,0 +1,127 @@
+// Measures how Notes scales, and the phone app's memory. Linux only; see docs/benchmarks.md.
+// Usage: node trunk/console/test/notes-scale.js [LARGE [SMALL [RUNS]]]
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Tab } from './browser.js';
+import { buildApp, startHost } from './host.js';
+import { approve, launchFor, newPhone } from './phone.js';
+import { Pod, folderWith } from './pod.js';
+
+const [LARGE = 20_000, SMALL = 200, RUNS = 7] = process.argv.slice(2).map(Number);
+
+const SCREENS = {
+  'List, first rows': ['#/notes', '.notes .list a.item'],
+  'Note, text': ['#/notes?id=0', 'article p'],
+  'List, all notes read': ['#/notes', '.notes .list:not(:has([aria-busy])) a.item'],
+};
+
+const cleanups = [];
+const scope = { after: (cleanup) => cleanups.push(cleanup) };
+
+/** About 1 kB of text from a vocabulary of 5,000 words. */
+let seed = 1;
+const word = () => (((seed = (seed * 48_271) % 0x7fffffff) % 5000) * 7919).toString(36);
+const body = () => Array.from({ length: 170 }, word).join(' ');
+
+const host = await startHost(scope, await buildApp());
+const browser = await launchFor(scope, host);
+try {
+  const [small, large] = [await podWith(SMALL), await podWith(LARGE)];
+  await compareScreens([small, large]);
+  await small.stop();
+  await measurePhone(large);
+} finally {
+  await Promise.all(cleanups.map((cleanup) => cleanup()));
+}
+
+async function podWith(length) {
+  const pod = await Pod.withIdentity(scope);
+  const lines = Array.from({ length }, (_, n) =>
+    JSON.stringify({ path: `notes/${n}`, fields: { title: `Note ${n}`, body: body() } }),
+  );
+  const data = await folderWith('data', { 'notes.jsonl': lines.join('\n') });
+  await pod.run('data', 'import', join(data, 'notes.jsonl'));
+  return pod;
+}
+
+async function compareScreens(pods) {
+  const tabs = [];
+  for (const pod of pods) {
+    const { page } = await Tab.open(browser, pod);
+    tabs.push({ page, origin: new URL(page.url()).origin });
+    await page.goto('about:blank');
+    await page.addInitScript(recordFrames, Object.values(SCREENS));
+    // The first visit builds the pod's indexes.
+    await timeLoad(tabs.at(-1), SCREENS['List, all notes read']);
+  }
+  for (const [name, screen] of Object.entries(SCREENS)) {
+    const times = tabs.map(() => []);
+    // The sizes alternate, so that other load on the machine affects both alike.
+    for (let run = 0; run < RUNS; run += 1) {
+      for (const [at, tab] of tabs.entries()) times[at].push(await timeLoad(tab, screen));
+    }
+    const [small, large] = times.map((all) => Math.round(all.sort((a, b) => a - b)[RUNS >> 1]));
+    const ratio = (large / small).toFixed(2);
+    console.log(`${name}: ${small} ms at ${SMALL} notes, ${large} ms at ${LARGE}, ratio ${ratio}`);
+  }
+  for (const { page } of tabs) await page.context().close();
+}
+
+/** Runs in the page from its start, so that the driver's latency is not measured. */
+function recordFrames(screens) {
+  const shownMs = (globalThis.shownMs = {});
+  requestAnimationFrame(function check() {
+    for (const [, selector] of screens) {
+      if (document.querySelector(selector)) shownMs[selector] ??= performance.now();
+    }
+    requestAnimationFrame(check);
+  });
+}
+
+/** Milliseconds from the start of a page load to the first frame with `selector`. */
+async function timeLoad({ page, origin }, [route, selector]) {
+  await page.goto(`${origin}/${route}`, { waitUntil: 'commit' });
+  const shown = (wanted) => globalThis.shownMs?.[wanted];
+  const ms = await (await page.waitForFunction(shown, selector)).jsonValue();
+  await page.goto('about:blank');
+  return ms;
+}
+
+async function measurePhone(pod) {
+  await pod.run('peer', 'add', host.invitation);
+  await pod.run('snapshot', 'create');
+  const laptop = await Tab.open(browser, pod);
+  const phone = await newPhone(scope, browser, { 'pods.test': host.port });
+  await laptop.go('Devices');
+  await laptop.click('Link a device');
+  await phone.page.goto(await laptop.scanQrCode());
+  await phone.click('Link this device', 'Link');
+  await approve(laptop, phone);
+  await laptop.page.close();
+  await reportMemory(phone, 'first sync');
+
+  const previous = phone.page;
+  phone.page = await previous.context().newPage();
+  await previous.close();
+  await phone.page.goto('https://pods.test/app/#/notes');
+  await phone.sees(/^Note \d/);
+  await phone.top.getByText('Reading your notes').waitFor({ state: 'detached' });
+  await phone.fill({ 'Search notes': `Note ${LARGE - 1}` });
+  await phone.click(new RegExp(`^Note ${LARGE - 1}`));
+  await phone.top.getByRole('article').waitFor();
+  await reportMemory(phone, 'restart, list, search and read');
+}
+
+/** Prints the largest renderer's resident memory, without Chromium's shared program files. */
+async function reportMemory(phone, step) {
+  await phone.page.requestGC();
+  const { processInfo } = await (await browser.newBrowserCDPSession()).send('SystemInfo.getProcessInfo');
+  const renderers = processInfo.filter(({ type }) => type === 'renderer').map(({ id }) => {
+    const status = readFileSync(`/proc/${id}/status`, 'utf8');
+    const mb = (field) => Math.round((new RegExp(`${field}:\\s*(\\d+)`).exec(status)?.[1] ?? 0) * 1.024e-3);
+    return [mb('VmRSS') - mb('RssFile'), mb('VmHWM') - mb('RssFile')];
+  });
+  const [now, peak] = renderers.sort((a, b) => b[1] - a[1])[0];
+  console.log(`Phone memory, ${step}, ${LARGE} notes: ${now} MB, peak ${peak} MB`);
+}
