@@ -18,6 +18,9 @@ use rhizome_request::Past;
 /// Maximum number of events read in one query of the replica, which blocks writers.
 pub(crate) const LOOK_EVENTS: usize = 16;
 
+/// Before the `event` of a [`VersionRequest`], selects the version that the event's author saw.
+const SEEN_PREFIX: &str = "seen:";
+
 pub(crate) async fn list(
     context: &dyn Context,
     request: HistoryRequest,
@@ -93,7 +96,8 @@ pub(crate) async fn version(
     version_in(&*context.replica()?, request).await
 }
 
-/// Reads a document as it was after one of its changes.
+/// Reads a document as it was after one of its changes. `seen:EVENT` leaves out the concurrent
+/// changes that the history orders before that one.
 ///
 /// # Errors
 ///
@@ -102,8 +106,16 @@ pub async fn version_in(
     replica: &dyn Platform,
     VersionRequest { app, path, event }: VersionRequest,
 ) -> Result<VersionAnswer, ApiError> {
+    let seen = event.strip_prefix(SEEN_PREFIX);
+    let event = seen.unwrap_or(&event).to_owned();
     let request = RestoreRequest { app, path, event, wait: None, timeout_ms: None };
-    let (past, events) = up_to(replica, &request).await?;
+    let (past, mut events) = up_to(replica, &request).await?;
+    if seen.is_some()
+        && let Some(last) = events.last().cloned()
+    {
+        let known = |log: &LogId| last.knows.get(log).copied().unwrap_or_default();
+        events.retain(|it| it.log == last.log || it.seq <= known(&it.log));
+    }
     let fields = replica.blocking(|| past.version(&events))?;
     Ok(VersionAnswer { fields: fields.as_deref().map(rhizome_request::fields_json).into() })
 }

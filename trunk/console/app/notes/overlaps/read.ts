@@ -18,7 +18,7 @@ export async function readOverlaps(backend: Backend, ref: Ref, merged: string) {
   const saved: Wording[] = [];
   for (const { device, event } of latest) {
     try {
-      const { fields } = await backend.call('data.version', { ...ref, event });
+      const { fields } = await backend.call('data.version', { ...ref, event: `seen:${event}` });
       const text = normalize(asText(fieldsOf(fields).body));
       if (text === merged) return [];
       saved.push({ device, text });
