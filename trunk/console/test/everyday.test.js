@@ -9,8 +9,7 @@ import { answerFolderDialog } from './folder-dialog.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { approve, launchFor, newPhone } from './phone.js';
 import { Pod, folderWith, until } from './pod.js';
-
-const LONG = { skip: !process.env.RHIZOME_LONG && 'set RHIZOME_LONG=1' };
+import { LONG, runSteps } from './steps.js';
 
 const closed = (tab) => tab.page.locator('dialog').first().waitFor({ state: 'detached' });
 const visit = (tab, route) => tab.page.goto(new URL(route, tab.page.url()).href);
@@ -23,18 +22,13 @@ test('everyday tasks need no terminal', { skip: skip || skipHttps }, async (t) =
   const browser = await launchFor(t, host);
   const tab = await Tab.open(browser, pod);
   tab.page.on('dialog', (dialog) => dialog.accept());
-  await t.test('Home lists a new file', () => recentFile(tab, pod, dir));
-  await t.test('a chosen folder is published', () => publish(tab, pod, host, dir));
-  await t.test('a renamed note is exported under its new name', () => exportRenamed(tab, pod));
-  await t.test('overlapping edits are marked', LONG, async () => {
-    await overlap(tab, await newPhone(t, browser, { 'pods.test': host.port }), pod, host);
-  });
-  await t.test('a long list follows the disk without a scan', LONG, () => followDisk(tab, pod));
-  await t.test('a form and the theme outlast their tab', () => keepDraft(tab, pod));
+  const long = LONG ? [markOverlaps, followDisk] : [];
+  const steps = [recentFile, publish, exportRenamed, ...long, keepDraftAndTheme];
+  await runSteps(t, steps, { t, browser, tab, pod, host, dir });
   assert.deepEqual(tab.errors, []);
 });
 
-async function recentFile(tab, pod, dir) {
+async function recentFile({ tab, pod, dir }) {
   await pod.run('folder', 'add', dir);
   await pod.run('folder', 'wait', dir);
   await tab.sees('index.html');
@@ -45,7 +39,7 @@ async function recentFile(tab, pod, dir) {
   await tab.page.waitForURL((url) => !url.hash.includes('file='));
 }
 
-async function publish(tab, pod, host, dir) {
+async function publish({ tab, pod, host, dir }) {
   const status = (method, request) =>
     tab.page.evaluate(async ([url, body]) => {
       const authorization = `Bearer ${localStorage.getItem('rhizome-owner-token')}`;
@@ -66,7 +60,8 @@ async function publish(tab, pod, host, dir) {
   assert.equal(await status('folder.add', { dir }), 403);
   await tab.click('Continue');
   await tab.sees('Publishes 1 file');
-  await tab.sees('Leaves out 1 hidden item');
+  // `.env`, and the `.rhizome` of a synced folder.
+  await tab.sees('Leaves out 2 hidden items');
   await tab.field('Let anyone read these files').check();
   await tab.audit('site-publish');
   await tab.click('Publish');
@@ -74,7 +69,7 @@ async function publish(tab, pod, host, dir) {
   assert.equal((await pod.run('site', 'list')).sites[0].state, 'published');
 }
 
-async function exportRenamed(tab, pod) {
+async function exportRenamed({ tab, pod }) {
   await pod.run('import', 'markdown', await folderWith('Old', { 'Soup.md': 'Hot\n' }), '--yes');
   await tab.go('Notes');
   await tab.click(/^Soup/, 'Edit');
@@ -89,7 +84,8 @@ async function exportRenamed(tab, pod) {
   assert.match(await readFile(join(out, 'notes', notes[0]), 'utf8'), /Hot/);
 }
 
-async function overlap(laptop, phone, pod, host) {
+async function markOverlaps({ t, browser, tab: laptop, pod, host }) {
+  const phone = await newPhone(t, browser, { 'pods.test': host.port });
   await pod.run('data', 'set', 'notes/trip', 'title=Trip', 'body=Train at 9am');
   await pod.run('data', 'set', 'notes/list', 'title=List', 'body=- [ ] milk');
   await laptop.go('Devices');
@@ -125,7 +121,7 @@ async function overlap(laptop, phone, pod, host) {
   await phone.page.context().close();
 }
 
-async function followDisk(tab, pod) {
+async function followDisk({ tab, pod }) {
   const files = Array.from({ length: 500 }, (_, n) => [`${n}.md`, `Text ${n}`]);
   const vault = await folderWith('Vault', Object.fromEntries(files));
   await pod.run('folder', 'add', vault, '--notes');
@@ -141,7 +137,7 @@ async function followDisk(tab, pod) {
   await tab.page.unroute('**/data.ls');
 }
 
-async function keepDraft(tab, pod) {
+async function keepDraftAndTheme({ tab, pod }) {
   const { page } = tab;
   await tab.go('Settings');
   await tab.field('Theme').selectOption('Dark');
