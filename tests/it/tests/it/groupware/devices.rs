@@ -40,7 +40,7 @@ async fn offline_edits_in_a_client_and_the_console_merge_and_keep_unknown_proper
     let unknown = ["X-PET;X-KIND=cat:Mia", "PREF=1:zoe@", "ITEM1.X-ABLABEL:Club", "//Example//"];
     assert!(unknown.iter().all(|it| text.contains(it)) && text.contains(&photo()), "{text}");
     other.sync(BOOK, &synced.token()).has(&merged.etag);
-    assert_eq!(run(&laptop, "conflict list")["conflicts"], json!([]));
+    assert_eq!(run(&laptop, "conflict list")["documents"], json!([]));
 }
 
 #[tokio::test(flavor = "multi_thread")]
