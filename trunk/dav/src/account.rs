@@ -23,7 +23,7 @@ pub(crate) async fn add(caller: &Caller, request: DavAddRequest) -> Result<DavAc
     let granted = collections.iter().filter(|(_, is_granted)| *is_granted);
     let mut entries: Vec<_> = granted.map(|(name, _)| format!("/{DEFAULT_APP}/{name}")).collect();
     for folder in &folders {
-        entries.push(format!("/{}/{}", rhizome_files::APP, folder.id().document().as_str()));
+        entries.push(format!("/{}/{}", rhizome_files::APP, folder.id().versions().as_str()));
     }
     if entries.is_empty() {
         return Err(ApiError::new(Problem::INVALID, "choose contacts, calendars or a folder"));

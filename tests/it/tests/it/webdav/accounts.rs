@@ -4,7 +4,6 @@ use super::{Account, client, with_folder};
 use crate::folders::harness::Dir;
 use crate::spaces::{refused, run};
 use crate::support::{Node, PATIENCE, World, lone_laptop, until};
-use serde_json::Value as Json;
 
 /// Waits until a restarted pod answers at the account's URL.
 async fn reachable(account: &Account) {
@@ -90,11 +89,8 @@ async fn neither_an_unfinished_restore_nor_a_host_is_served() {
     let mut laptop = lone_laptop(&world).await;
     let account = Account::add(&laptop, "book --contacts");
     laptop.stop().await;
-    let identity = std::fs::read_dir(laptop.dir.join("identities")).unwrap().next().unwrap();
-    let path = identity.unwrap().path().join("meta.json");
-    let mut meta: Json = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
-    meta["restoring"] = "interrupted".into();
-    std::fs::write(path, meta.to_string()).unwrap();
+    let home = rhizome_pod::Home::open(&laptop.dir).unwrap().identities().unwrap().remove(0);
+    home.change_meta(|meta| meta.restoring = Some("checkpoint".to_owned())).unwrap();
     laptop.start().await;
     let restoring = reconnect(&laptop, &account).await;
     for line in ["PROPFIND .", "PROPFIND files/"] {

@@ -68,7 +68,7 @@ async fn an_interrupted_overtaken_or_revoked_upload_stores_nothing() {
 async fn refused_requests_change_nothing_and_deleted_files_can_be_restored() {
     let world = World::new();
     let (laptop, account) = with_folder(&world).await;
-    for path in ["dir/a.html", "repo/.git/config", "repo/b.txt"] {
+    for path in ["dir/a.html", "repo/.settings", "repo/b.txt"] {
         laptop.files.write(path, "0123456789");
     }
     laptop.folder(&["wait"]);
