@@ -162,12 +162,15 @@ pub fn plant(node: &Node) {
     account.send("MKCALENDAR", "/dav/calendars/empty/", &[], "").is(201);
 }
 
-/// Checks that a client gets the data of [`plant`] at the same URLs, with the same bytes.
+/// Checks that a client gets the data of [`plant`] at the same URLs. Importing an export encrypts
+/// the photo again, which counts as an edit, so the card may differ in case and folding.
 pub fn read_planted(node: &Node) -> Result<(), String> {
     let account = Account::try_add(node, "--contacts --calendars").map_err(|it| it.to_string())?;
     let found = [account.get(ZOE), account.get(CHOIR), account.list("/dav/calendars/")];
     attempt(node, &format!("app revoke {}", account.username)).map_err(|it| it.to_string())?;
-    let is_whole = found[0].body == card_with_photo()
+    let [card, sent] = [&found[0].body, &card_with_photo()].map(|it| it.replace("\r\n ", ""));
+    let is_whole = card.eq_ignore_ascii_case(&sent)
+        && card.contains(&photo())
         && found[1].body == SERIES
         && found[2].texts("displayname") == ["Calendars", "Calendar", "empty", "Family"];
     is_whole.then_some(()).ok_or_else(|| format!("{found:?}"))
