@@ -44,11 +44,12 @@ export function recover(context) {
       }
       /** @type {Found[]} */
       const found = [];
-      await backend.call(
-        'recovery.restore',
-        { ...request, dry_run: true },
-        { signal, onEvent: (event) => 'devices' in event && found.push(event) },
-      );
+      /** @param {Api['RecoveryRestoreEvent']} event */
+      const onEvent = (event) => {
+        if ('devices' in event) found.push(event);
+        else if (event.event === 'waiting') report(progressOf(event));
+      };
+      await backend.call('recovery.restore', { ...request, dry_run: true }, { signal, onEvent });
       confirmStep({ ...context, backend }, modal, request, found[0]);
     }),
   );
