@@ -19,6 +19,8 @@ export function launchFor(t, host) {
   return launch(t, [
     `--ignore-certificate-errors-spki-list=${createHash('sha256').update(key).digest('base64')}`,
     '--use-fake-device-for-media-stream',
+    // The headless shell ignores a context's camera permission.
+    '--use-fake-ui-for-media-stream',
     `--use-file-for-fake-video-capture=${CAMERA}`,
   ]);
 }

@@ -30,9 +30,11 @@ test('the phone app works from console_url', { skip: skip || skipHttps }, async 
   const laptop = await Tab.open(browser, pod);
   const phone = await newPhone(t, browser, { 'pods.test': host.port, 'static.test': site.port });
   // Other files test these screens on the desktop.
-  const repeated = LONG ? [reviewQuarantine, useSpaces] : [];
-  const steps = [paintEarly, linkByCamera, browse, editAndRestore, ...repeated, readMarkup];
-  await runSteps(t, [...steps, relinkAndErase], { t, browser, site, pod, laptop, phone });
+  const repeated = [reviewQuarantine, useSpaces];
+  const use = [browse, reviewQuarantine, editAndRestore, readMarkup, useSpaces];
+  const chosen = use.filter((step) => LONG || !repeated.includes(step));
+  const steps = [paintEarly, linkByCamera, ...chosen, relinkAndErase];
+  await runSteps(t, steps, { t, browser, site, pod, laptop, phone });
   assert.deepEqual(site.requests.filter((url) => url.includes('remote')), []);
 });
 

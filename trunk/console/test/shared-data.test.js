@@ -1,7 +1,7 @@
 // Shared documents on the desktop and the phone: concurrent saves, status, and unavailable spaces.
 
 import assert from 'node:assert/strict';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Tab, skip } from './browser.js';
@@ -9,7 +9,7 @@ import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { editorText, typeAtEnd } from './notes.js';
 import { approve, launchFor, newPhone } from './phone.js';
 import { Pod, folderWith, until } from './pod.js';
-import { runSteps } from './steps.js';
+import { LONG, runSteps } from './steps.js';
 
 const TRIP = ['--space', 'Trip'];
 
@@ -162,6 +162,8 @@ async function recover({ host, ana, laptop }, t) {
   await ana.run('backup', 'create', file);
   await Promise.all([ana.stop(), host.stop()]);
   const pod = await Pod.empty(t);
+  // An isolated pod's dials fail at once. Otherwise three of them time out, one after another.
+  if (!LONG) await writeFile(join(pod.dir, 'isolated'), '');
   await laptop.signIn(pod);
   await laptop.click(/^Recover/, 'From a backup');
   await laptop.fill({ 'Recovery words': words });
