@@ -47,6 +47,7 @@ test('the settings that the console shows work until the account is revoked', { 
 
   await tab.click('Done');
   await tab.go('Apps');
+  await tab.sees('reads contacts, events, calendars, a synced folder');
   await tab.click('Revoke tablet', 'Revoke access');
   await tab.sees('No apps connected');
   assert.equal((await send('GET')).status, 401);

@@ -13,7 +13,7 @@ export type Account = Api['DavAccount'] & { hasFiles: boolean };
 type Client = { name: string; url?: string; steps: (string | null | undefined)[] };
 
 const SIGN_IN = 'Enter the address, user name and password.';
-const TRUST = 'If asked, accept the certificate only if its SHA-256 fingerprint is the one above.';
+const TRUST = 'If asked, accept the certificate only if its SHA-256 fingerprint is the one below.';
 
 function clients(account: Account): Client[] {
   const { url, contacts_url: contacts, calendar_url: calendar, hasFiles } = account;
@@ -62,8 +62,8 @@ export function Steps({ account, close }: { account: Account; close: () => void 
           </button>
         ))}
       </div>
-      {shown.url ? <Setting label="Address" value={shown.url} /> : <PhoneAccess />}
       <ol class="dav-steps">{shown.steps.map((step) => step && <li key={step}>{step}</li>)}</ol>
+      {shown.url ? <Setting label="Address" value={shown.url} /> : <PhoneAccess />}
       <div class="actions end">
         <Button kind="primary" onClick={close}>
           Done

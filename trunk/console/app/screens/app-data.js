@@ -15,6 +15,12 @@ export function target(entry) {
   return { owner, collection };
 }
 
+/** @type {(owner: string | undefined, collection: string) => string} */
+export function dataName(owner, collection) {
+  if (owner === 'org.rhizome.files' && collection.startsWith('folders/')) return 'a synced folder';
+  return owner && owner !== 'org.rhizome.pod' ? `${collection} of ${owner}` : collection;
+}
+
 /** @type {(context: Context, grants: Api['Grant'][]) => Promise<[string, string[]][]>} */
 async function uses({ backend }, grants) {
   const [{ schemas }, { reducers }] = await Promise.all([backend.call('schema.list', {}), backend.call('reducer.list', {})]);
@@ -22,7 +28,7 @@ async function uses({ backend }, grants) {
   const byData = new Map();
   /** @type {(owner: string, name: string, use: string) => void} */
   const add = (owner, name, use) => {
-    const data = `${name} of ${owner}`;
+    const data = dataName(owner, name);
     byData.set(data, (byData.get(data) ?? new Set()).add(use));
   };
   for (const { app, read = [], write = [] } of grants) {

@@ -8,7 +8,7 @@ import { button, copyButton, field, form, formDialog, input, tabs } from '../ui/
 import { dialog } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
 import { live } from '../ui/live.js';
-import { appData, target } from './app-data.js';
+import { appData, dataName, target } from './app-data.js';
 
 /** @param {Context} context */
 export function apps(context) {
@@ -42,13 +42,13 @@ function describe({ origin, read = [], write = [] }) {
   const names = (entries) =>
     entries
       .map(target)
-      .map(({ owner, collection }) => (owner ? `${collection} of ${owner}` : collection))
+      .map(({ owner, collection }) => dataName(owner, collection))
       .join(', ');
   const access = [
     write.length > 0 && `reads and changes ${names(write)}`,
     read.length > 0 && `reads ${names(read)}`,
   ];
-  return `${origin ?? 'A program on this computer'} · ${access.filter(Boolean).join('; ') || 'reads and changes all of this app’s collections'}`;
+  return `${origin ?? 'A program'} · ${access.filter(Boolean).join('; ') || 'reads and changes all of this app’s collections'}`;
 }
 
 /** @type {(text: string, url: string) => Node} */
