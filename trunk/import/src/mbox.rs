@@ -149,6 +149,9 @@ fn message(
 /// `A/B/1.eml` and the maildir `A/B/cur/1.eml`.
 fn folder(path: &str) -> String {
     let mut names: Vec<&str> = path.split('/').collect();
+    if let ["Takeout", _product, _, ..] = names[..] {
+        names.drain(..2);
+    }
     if names.pop_if(|name| extension(name) == "eml" || *name == "mbox").is_some() {
         names.pop_if(|name| *name == "cur");
     }

@@ -157,11 +157,29 @@ fn names_of_group(group: &[Twin<'_>], earlier: &Earlier) -> Vec<(usize, String)>
             left.push((at, name));
         }
     }
+    if let Some(heir) = mail_heir(group, &left, free.contains_key(own), earlier) {
+        names.extend(left.into_iter().filter(|(at, _)| *at != heir));
+        return names;
+    }
     let is_weak = group.iter().any(|twin| twin.item.has_weak_id);
     if is_weak || left.len() > 1 || group.len() > 1 && !free.contains_key(own) {
         names.extend(left);
     }
     names
+}
+
+/// The unmatched copy of a message that gets the plain id. A move to another folder changes the
+/// content hash and can leave a deleted copy behind, but must not create a second document.
+fn mail_heir(
+    group: &[Twin<'_>],
+    left: &[(usize, String)],
+    is_free: bool,
+    earlier: &Earlier,
+) -> Option<usize> {
+    let item = group.first().filter(|twin| twin.item.format == crate::Importer::Mbox)?.item;
+    let live: BTreeSet<_> = group.iter().filter(|it| !it.item.is_deleted).map(|it| it.at).collect();
+    let is_available = is_free || live.len() == 1 && !earlier.items.contains_key(&item.name);
+    left.iter().map(|(at, _)| *at).find(|at| is_available && live.contains(at))
 }
 
 /// What earlier imports called items of the name `own`: that, or something behind it.
