@@ -217,13 +217,14 @@ fn no_single_edit_of_a_fuzz_seed_causes_a_panic() {
         let (body, object) = input.split_once("\n--\n").unwrap_or((input, ""));
         fuzz_request(body.as_bytes(), object)
     };
+    let step = if std::env::var_os("RHIZOME_LONG").is_some() { 1 } else { 17 };
     let corpus = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fuzz/corpus/dav");
     for (name, stages) in
         [("calendar-query", 3), ("addressbook-query", 3), ("proppatch", 2), ("sync", 2)]
     {
         let seed = std::fs::read_to_string(format!("{corpus}/{name}")).unwrap();
         assert_eq!(run(&seed), stages, "{name}");
-        for at in 0..seed.len() {
+        for at in (0..seed.len()).step_by(step) {
             for edit in ["", "0", "99999", "é"] {
                 run(&[&seed[..at], edit, &seed[at + 1..]].concat());
             }
