@@ -47,7 +47,7 @@ export function recover(context) {
       /** @param {Api['RecoveryRestoreEvent']} event */
       const onEvent = (event) => {
         if ('devices' in event) found.push(event);
-        else if (event.event === 'waiting') report(progressOf(event));
+        else if ('device' in event) report(progressOf(event));
       };
       await backend.call('recovery.restore', { ...request, dry_run: true }, { signal, onEvent });
       confirmStep({ ...context, backend }, modal, request, found[0]);
