@@ -117,7 +117,7 @@ async function checkExport(pod) {
     ...['N:Miller;Zoë;;Dr.;', 'TEL:555 0199', 'TITLE:Beekeeper', 'NOTE:Moved', 'X-HIVES:3'],
     ...['PHOTO;', 'TRIGGER:-PT10M', 'EXDATE:20240715T080000Z', 'DTEND;VALUE=DATE:20240706'],
     'RECURRENCE-ID;TZID=W. Europe Standard Time:20240722T100000',
-    'DTEND;TZID=W. Europe Standard Time:20240722T173000',
+    'DTSTART;TZID=W. Europe Standard Time:20240722T160000\r\nDURATION:PT1H30M',
     '<H3>Hot</H3>\n<DL><p>\n<DT><A HREF="https://example.org/soup"',
   ];
   for (const line of expected) assert.ok(text.includes(line), `${line} is not in ${text}`);
