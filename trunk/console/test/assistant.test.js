@@ -39,7 +39,8 @@ async function consent({ pod, assistant, tab }) {
     await button('Allow').click();
   });
   const { collections, spaces } = await assistant.call('list_collections');
-  assert.deepEqual([collections, spaces], [[{ name: 'notes', documents: 3, writable: false }], []]);
+  const listed = collections.map((it) => [it.name, it.documents, it.writable, it.field_types.body]);
+  assert.deepEqual([listed, spaces], [[['notes', 3, false, 'text']], []]);
   await assistant.refused('delete', { path: 'notes/soup' }, DENIED);
 
   await assistant.ask(tab.page, request, async () => {
@@ -161,6 +162,21 @@ async function sharedData({ pod, assistant }) {
   assert.equal((await assistant.call('search', { query: 'canteen' })).total, 0);
 }
 
+async function calendar({ pod }, t) {
+  const planner = await Assistant.granted(t, pod, 'planner', '--write', '/org.rhizome.pod/events');
+  const [path, time] = ['events/dentist', '2027-03-05T09:00:00Z'];
+  const from = (value) => ({ collection: 'events', where: [{ field: 'start', op: '>=', value }] });
+  await planner.refused('set', { path, fields: { start: time } }, /\$timestamp/);
+  await planner.refused('set', { path, fields: { attendees: { $arrayUnion: ['Bo'] } } }, /map/);
+  await planner.refused('query', from(time), /\$timestamp/);
+  await planner.call('set', { path, fields: { title: 'Dentist', start: { $timestamp: time } } });
+  assert.deepEqual(paths((await planner.call('query', from({ $timestamp: time }))).documents), [path]);
+  const account = await pod.run('dav', 'add', 'phone', '--calendars');
+  const authorization = `Basic ${btoa(`${account.username}:${account.password}`)}`;
+  const served = await fetch(`${account.calendar_url}dentist.ics`, { headers: { authorization } });
+  assert.match(await served.text(), /DTSTART:20270305T090000Z/);
+}
+
 async function auditing({ pod, assistant }, t) {
   const edit = { path: 'notes/soup', old_text: '', new_text: ' and saffron' };
   const { change } = await assistant.call('edit_text', edit);
@@ -203,7 +219,7 @@ test('an assistant gets what the user allows, and no more', { skip }, async (t) 
   const writers = tools.filter(({ annotations }) => annotations.destructiveHint);
   assert.deepEqual(writers.map(({ name }) => name), ['set', 'edit_text', 'delete']);
   await consent({ pod, assistant, tab: await Tab.blank(await launch(t), PHONE) });
-  const steps = [confinement, directRequests, paging, writing, sharedData, auditing, revocation];
+  const steps = [confinement, directRequests, paging, writing, sharedData, calendar, auditing, revocation];
   for (const step of steps) await t.test(step.name, (t) => step({ pod, assistant }, t));
 });
 

@@ -6,6 +6,7 @@
 
 mod access;
 mod connection;
+mod field_types;
 mod output;
 mod server;
 mod tools;

@@ -3,7 +3,7 @@
 use super::{Outcome, Tool, invalid, own_app};
 use crate::access::Authorizer;
 use crate::connection::Connection;
-use crate::output;
+use crate::{field_types, output};
 use rhizome_api::app::Access;
 use rhizome_api::data::{Aggregate, AggregateRequest};
 use rhizome_api::{ApiError, DataAggregate, Empty, FilesFolders, SpaceList};
@@ -101,6 +101,9 @@ async fn describe(pod: &mut Connection, name: &str, writable: bool) -> Value {
     let (collection, numbers) = (name.to_owned(), vec![Aggregate::Count]);
     let request = AggregateRequest { app: own_app(), collection, numbers, ..Default::default() };
     let mut description = json!({ "name": name, "writable": writable });
+    if field_types::of(name).is_object() {
+        description["field_types"] = field_types::of(name).clone();
+    }
     match pod.call::<DataAggregate>(request).await {
         Ok(count) => description["documents"] = json!(count.values.first()),
         Err(error) => description["error"] = output::error(&error).into(),

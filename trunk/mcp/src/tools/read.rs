@@ -3,7 +3,7 @@
 use super::{Outcome, Tool, invalid, own_app};
 use crate::access::Authorizer;
 use crate::connection::Connection;
-use crate::output;
+use crate::{field_types, output};
 use rhizome_api::data::{CompareOp, Document, Filter, GetRequest, OrderBy, QueryRequest};
 use rhizome_api::search::{Hit, SearchRequest};
 use rhizome_api::select::{Condition, Cursor, Selection};
@@ -132,6 +132,7 @@ impl Tool for Query {
     async fn run(self, authorizer: Arc<Authorizer>) -> Outcome {
         let Self { collection, filters, mut order, space, limit, after } = self;
         let limit = page_size(limit)?;
+        filters.iter().try_for_each(|filter| check_filter(&collection, filter))?;
         let mut pod = authorizer.connect(space).await?;
         if order.iter().all(|key| key.field != ID) {
             let dir = order.last().map(|key| key.dir).unwrap_or_default();
@@ -195,6 +196,18 @@ fn field<'a>(fields: &'a Value, path: &str) -> Result<&'a Value, ApiError> {
     parsed.names().iter().try_fold(fields, |value, name| value.get(name)).ok_or_else(|| {
         ApiError::new(Problem::NOT_FOUND, format!("the document has no field `{path}`"))
     })
+}
+
+fn check_filter(collection: &str, Filter { field, op, value }: &Filter) -> Result<(), ApiError> {
+    let check = |value: &Value| field_types::check(collection, field, value);
+    match (op, value) {
+        (_, Value::Null) => Ok(()),
+        (CompareOp::In | CompareOp::NotIn, Value::Array(values)) => {
+            values.iter().try_for_each(check)
+        }
+        (CompareOp::ArrayContains, _) => check(&json!([value])),
+        _ => check(value),
+    }
 }
 
 fn page_size(limit: Option<u64>) -> Result<u64, ApiError> {

@@ -3,6 +3,7 @@
 use super::{Outcome, Tool, invalid, own_app, read};
 use crate::access::Authorizer;
 use crate::connection::Connection;
+use crate::field_types;
 use rhizome_api::data::{
     CHECKPOINT, DeleteRequest, HistoryAnswer, HistoryRequest, Merge, SetRequest,
 };
@@ -14,7 +15,10 @@ use serde_json::{Map, Value, json};
 use std::sync::Arc;
 
 /// Creates a document, or sets fields of an existing one and keeps its other fields. A note has
-/// `title` and a Markdown `body`; use `edit_text` to change part of it. Needs write access. The
+/// `title` and a Markdown `body`; use `edit_text` to change part of it. An event needs `title`,
+/// `start` and `end`, with times as `{"$timestamp": "2026-03-01T09:00:00Z"}`; with `allDay`, they
+/// are UTC midnights and `end` is exclusive. A contact has `name`, and `emails` and `phones` as
+/// `[{"value": "…"}]`. Leave `vcard`, `icalendar` and `original` alone. Needs write access. The
 /// result's `undo` is a command for the user.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -56,6 +60,10 @@ pub(super) struct Delete {
 
 impl Tool for Set {
     async fn run(self, authorizer: Arc<Authorizer>) -> Outcome {
+        let collection = rhizome_request::document(&self.path)?.collection();
+        for (field, value) in &self.fields {
+            field_types::check(collection.as_str(), field, value)?;
+        }
         let mut pod = authorizer.connect(self.space).await?;
         let (path, fields, merge) = (self.path.clone(), self.fields.into(), Merge::All(true));
         let request = SetRequest { app: own_app(), path, fields, merge, ..SetRequest::default() };
