@@ -8,9 +8,8 @@ use rhizome_schema::Value;
 use serde_json::Value as Json;
 use std::sync::LazyLock;
 
-static SCHEMA: LazyLock<Json> = LazyLock::new(|| {
-    serde_json::from_str(include_str!("../../lens/schemas/imported.json")).expect("valid JSON")
-});
+static SCHEMA: LazyLock<Json> =
+    LazyLock::new(|| serde_json::from_str(rhizome_lens::registry::IMPORTED).expect("valid JSON"));
 
 /// The field types of a collection, or null if the schema does not describe it.
 pub(crate) fn of(collection: &str) -> &'static Json {

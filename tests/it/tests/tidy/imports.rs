@@ -163,7 +163,10 @@ pub const TABLE: &[Row] = &[
             "trunk/node",
         ],
     ),
-    io("trunk/mcp", &["root/store", "trunk/schema", "trunk/api", "trunk/request", "trunk/home"]),
+    io(
+        "trunk/mcp",
+        &["root/store", "trunk/schema", "trunk/api", "trunk/request", "trunk/lens", "trunk/home"],
+    ),
     io("trunk/directory", &["trunk/files", "trunk/folder"]),
     io(
         "trunk/pinning",
