@@ -274,10 +274,10 @@ impl Table {
             if is_header {
                 continue;
             }
-            profiles
-                .iter_mut()
-                .zip(&record)
-                .for_each(|(profile, cell)| profile.add(cell, last.line()));
+            for (column, (profile, cell)) in profiles.iter_mut().zip(&record).enumerate() {
+                let own = self.cell_types.as_ref().and_then(|it| it.get(last.line(), column));
+                profile.add(cell, own, last.line());
+            }
             let mut row = ids.name(&record, last.clone());
             row.former = former
                 .remove(&last.line())

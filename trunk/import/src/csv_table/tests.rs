@@ -223,7 +223,7 @@ proptest! {
             1..4,
         )
     ) {
-        let mut profile = Profile::new("a", None);
+        let mut profile = Profile::new("a", None, false);
         cells.iter().for_each(|cell| profile.add(cell, 1));
         let typed = profile.finish("a", b',', &mut Vec::new()).unwrap();
         let digits = |text: &str| text.replace('.', "").trim_matches(['0', '-']).to_owned();

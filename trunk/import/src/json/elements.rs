@@ -109,6 +109,10 @@ impl JsonElements {
         let cause = error.map(|error| error.to_string()).unwrap_or_default();
         let cause = cause.split(" at line ").next().unwrap_or_default();
         let end = if next.is_some() { "" } else { "; the rest was not read" };
+        // A comment or a code fence can precede the array.
+        if !self.is_array && !self.is_lines && super::holds_objects(&self.text[self.at..]) {
+            self.is_array = self.skip_sign('[');
+        }
         ItemError::Invalid(format!("invalid JSON on line {line} ({cause}){end}"))
     }
 }
