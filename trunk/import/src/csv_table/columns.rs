@@ -26,6 +26,8 @@ pub(super) struct Profile {
     name: String,
     order: Option<DateOrder>,
     is_sheet: bool,
+    /// The first row in which a sheet has text.
+    text_row: Option<u64>,
     cells: u64,
     booleans: u64,
     dates: u64,
@@ -80,7 +82,7 @@ impl Profile {
         Self { name: name.to_owned(), order, is_sheet, ..Self::default() }
     }
 
-    pub(super) fn add(&mut self, cell: &str, line: u64) {
+    pub(super) fn add(&mut self, cell: &str, own: Option<CellType>, line: u64) {
         let cell = cell.trim();
         if cell.is_empty() {
             return;
@@ -89,6 +91,7 @@ impl Profile {
             cut(cell, 40).clone_into(&mut self.first);
         }
         self.cells += 1;
+        self.text_row = self.text_row.or((own == Some(CellType::Text)).then_some(line));
         self.booleans +=
             u64::from(["true", "false"].iter().any(|word| cell.eq_ignore_ascii_case(word)));
         let is_number = self.point.add(cell, '.') | self.comma.add(cell, ',');
@@ -124,6 +127,13 @@ impl Profile {
             return None;
         }
         let uses_cell_types = self.is_sheet && self.stated.is_none() && self.dates < self.cells;
+        let is_numeric = self.amounts * 2 > self.cells && !is_identifier(&self.name);
+        if let Some(row) = self.text_row.filter(|_| uses_cell_types && is_numeric) {
+            losses.push(LossKind::Assumed(format!(
+                "column {:?} looks numeric, but row {row} is text (see --column-type)",
+                self.name
+            )));
+        }
         let kind =
             self.stated.or(uses_cell_types.then_some(ColumnType::Text)).unwrap_or_else(|| {
                 let (kind, doubt) = self.detect(delimiter);

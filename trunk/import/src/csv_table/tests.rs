@@ -224,7 +224,7 @@ proptest! {
         )
     ) {
         let mut profile = Profile::new("a", None, false);
-        cells.iter().for_each(|cell| profile.add(cell, 1));
+        cells.iter().for_each(|cell| profile.add(cell, None, 1));
         let typed = profile.finish("a", b',', &mut Vec::new()).unwrap();
         let digits = |text: &str| text.replace('.', "").trim_matches(['0', '-']).to_owned();
         for cell in &cells {
