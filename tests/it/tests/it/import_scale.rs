@@ -85,7 +85,10 @@ fn measure(world: &World, pod: &Node, name: &str, count: u64) -> u64 {
     assert!(output.status.success(), "{name}: {output:?}");
     let reports = serde_json::Deserializer::from_slice(&output.stdout).into_iter::<Value>();
     assert_eq!(reports.last().unwrap().unwrap()["data"]["imported"], count, "{name}");
-    let peak = crate::import_limits::counter(pod, "status", "VmHWM:") * 1024;
+    let memory = |name| crate::import_limits::counter(pod, "status", name) * 1024;
+    // The mapped code of a debug build alone takes about half of the limit.
+    let code = if cfg!(debug_assertions) { memory("RssFile:") } else { 0 };
+    let peak = memory("VmHWM:") - code;
     println!("{name}: {count} items, {took:.1?}, peak memory {} MB", peak / 1_000_000);
     peak
 }
