@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { Tab, launch, skip } from './browser.js';
 import { Pod, folderWith } from './pod.js';
 
-test('the settings that the console shows work until the account is revoked', { skip }, async (t) => {
+test('the displayed settings work until the account is revoked', { skip }, async (t) => {
   const pod = await Pod.withIdentity(t);
   await pod.run('space', 'create', 'Family', '--local');
   const folder = await folderWith('Recipes', { 'soup.txt': 'Leek' });

@@ -38,6 +38,11 @@ pub(crate) async fn add(caller: &Caller, request: DavAddRequest) -> Result<DavAc
 
     node.local_port().keep_open();
     let origin = app::address(node).await?;
+    // Clients save one password per user name, and would mix the data of two such accounts.
+    if node.state::<Apps>().kept().apps.iter().any(|it| it.grant.app.eq_ignore_ascii_case(&name)) {
+        let message = format!("the name `{name}` is in use; choose another, or revoke it first");
+        return Err(ApiError::new(Problem::EXISTS, message).hint("rhizome app list"));
+    }
     let password = node.state::<Apps>().admit_dav(grant, &caller.person()?.id())?;
     let path = if contacts || calendars { ROOT.to_owned() } else { webdav::url_path(&folders) };
     Ok(DavAccount {

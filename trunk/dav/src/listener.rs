@@ -5,6 +5,7 @@ mod settings;
 
 use crate::response::plain;
 use crate::{Dav, ROOT, router};
+use axum::Extension;
 use axum::extract::{Request, State};
 use axum::http::uri::Authority;
 use axum::http::{StatusCode, header};
@@ -136,7 +137,10 @@ impl Running {
         let address = socket.local_addr().map_err(failed)?;
         let certificate = Arc::new(block_in_place(|| certificate::open(node.dir(), settings))?);
         let host_check = from_fn_with_state(Arc::clone(&certificate), check_host);
-        let app = router::routes().layer(host_check).with_state(node.clone());
+        let app = router::routes()
+            .layer(host_check)
+            .layer(Extension(router::Https))
+            .with_state(node.clone());
         let (tls, stopping) = (Some(acceptor(certificate.clone())), node.clone());
         let stopped = async move { stopping.asked_to_stop().await };
         let task = node.tasks().spawn(serve_with_tls(socket, tls, Callers::Anybody, app, stopped));

@@ -18,6 +18,10 @@ use rhizome_service::apps::{Apps, Fate};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex};
 
+/// Marks the requests of the HTTPS listener.
+#[derive(Clone, Copy)]
+pub(crate) struct Https;
+
 pub(crate) fn routes() -> Router<Node> {
     let paths = ["/dav", ROOT, "/dav/{*path}", "/.well-known/caldav", "/.well-known/carddav"];
     paths.into_iter().fold(Router::new(), |router, path| router.route(path, any(serve)))
@@ -64,7 +68,7 @@ async fn respond(node: &Node, from: IpAddr, request: Request) -> Response {
         Ok(dav) => dav,
         Err(error) => return from_error(&error),
     };
-    if request.headers().contains_key(header::ORIGIN) {
+    if has_foreign_origin(&request) {
         return plain(StatusCode::FORBIDDEN, "web pages cannot use DAV");
     }
     if request.uri().path().starts_with("/.well-known/") {
@@ -97,6 +101,14 @@ async fn respond(node: &Node, from: IpAddr, request: Request) -> Response {
         Fate::SentAway = apps.gone(&account) => unauthorized(),
         response = handled => response,
     }
+}
+
+/// Thunderbird sends the server's own origin. A stored page cannot: its sandbox makes that `null`.
+fn has_foreign_origin(request: &Request) -> bool {
+    let scheme = if request.extensions().get::<Https>().is_some() { "https://" } else { "http://" };
+    let host = request.headers().get(header::HOST).map(HeaderValue::as_bytes);
+    let own = [scheme.as_bytes(), host.unwrap_or_default()].concat();
+    request.headers().get_all(header::ORIGIN).iter().any(|origin| origin.as_bytes() != own)
 }
 
 fn unauthorized() -> Response {

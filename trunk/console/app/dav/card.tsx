@@ -76,7 +76,7 @@ function AccountForm({ places, created }: FormProps) {
   };
   return (
     <Form submit="Create account" onSubmit={create}>
-      <Field label="Name" hint="One account for each program, such as thunderbird or iphone.">
+      <Field label="Name" hint="A new name for each account, such as iphone or iphone-family.">
         <input required value={name} onInput={(event) => setName(event.currentTarget.value)} />
       </Field>
       {places.length > 1 && (

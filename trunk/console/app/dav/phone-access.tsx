@@ -20,7 +20,7 @@ export function PhoneAccess() {
           </p>
           {error && <Notice tone="bad">Phones cannot connect: {error}</Notice>}
           {urls.map((url, index) => (
-            <Setting key={url} label={index ? 'Address on another network' : 'Address'} value={url} />
+            <Setting key={url} label={index ? 'Other address' : 'Address'} value={url} />
           ))}
           {fingerprint && <Setting label="Certificate fingerprint" value={fingerprint} />}
           <Button kind={enabled ? 'secondary' : 'primary'} onClick={() => turn(!enabled)}>

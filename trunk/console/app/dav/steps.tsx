@@ -17,7 +17,12 @@ const TRUST = 'If asked, accept the certificate only if its SHA-256 fingerprint 
 
 function clients(account: Account): Client[] {
   const { url, contacts_url: contacts, calendar_url: calendar, hasFiles } = account;
-  const files = { name: 'Files', url, steps: ['Add a WebDAV server in the program.', SIGN_IN] };
+  const webdav = [
+    'Add a WebDAV server in the program.',
+    SIGN_IN,
+    'Hidden files cannot be changed, so the Finder and LibreOffice may be unable to save.',
+  ];
+  const files = { name: 'Files', url, steps: webdav };
   if (!contacts && !calendar) return [files];
   const thunderbird = [
     contacts && 'For contacts, open Address Book and choose Add CardDAV Address Book.',

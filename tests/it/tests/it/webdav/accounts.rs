@@ -21,6 +21,14 @@ async fn reconnect(node: &Node, account: &Account) -> Account {
     Account { url: url.parse().unwrap(), ..account.clone() }
 }
 
+async fn only_its_own_origin_is_served(account: &Account) {
+    let [http, https] = ["http", "https"].map(|it| format!("{it}://{}", account.url.authority()));
+    for origin in [http.as_str(), &https, "null", "http://localhost"] {
+        let status = if origin == account.url.origin().ascii_serialization() { 207 } else { 403 };
+        account.send("PROPFIND .", &[("origin", origin)], "", status).await;
+    }
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_password_opens_only_its_grant_until_it_is_revoked() {
     let world = World::new();
@@ -34,6 +42,7 @@ async fn a_password_opens_only_its_grant_until_it_is_revoked() {
     assert_eq!(account.password.len(), 26);
     let stored = std::fs::read_to_string(laptop.dir.join("apps.json")).unwrap();
     assert!(!stored.contains(&account.password));
+    refused(&laptop, "dav add Book", 6, "in use");
     refused(&laptop, "dav add a:b", 2, "colon");
     refused(&laptop, "dav add org.rhizome.pod", 2, "reserved");
     refused(&laptop, "dav add a --folder missing", 5, "no folder");
@@ -43,7 +52,7 @@ async fn a_password_opens_only_its_grant_until_it_is_revoked() {
     let folders = account.expect("PROPFIND ..", 207).await.body;
     assert!(folders.contains("/docs/") && !folders.contains("vault"), "{folders}");
     account.expect(&format!("PROPFIND {}", added["contacts_url"].as_str().unwrap()), 403).await;
-    account.send("PROPFIND .", &[("origin", "http://localhost")], "", 403).await;
+    only_its_own_origin_is_served(&account).await;
     account.send("PROPFIND .", &[("host", "other.invalid")], "", 403).await;
     for line in ["GET /.well-known/caldav", "PROPFIND /.well-known/carddav"] {
         assert_eq!(account.expect(line, 301).await.headers["location"], "/dav/");
@@ -122,6 +131,7 @@ async fn the_https_listener_serves_only_dav_and_survives_a_restart() {
     for line in ["GET /", "POST /v1/status", "GET /v1/device", "GET /v1/consent"] {
         phone.expect(line, 404).await;
     }
+    only_its_own_origin_is_served(&phone).await;
     phone.send("GET a.txt", &[("host", "other.invalid")], "", 403).await;
     Account { password: "wrong".to_owned(), ..phone.clone() }.expect("GET a.txt", 401).await;
 
