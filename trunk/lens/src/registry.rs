@@ -19,6 +19,9 @@ const COLLECTION: &str = "rhizome.schemas";
 /// The schema of the collections that importers write.
 pub const IMPORTED: &str = include_str!("../schemas/imported.json");
 
+/// Its first revision, which lenses refer to by CID.
+const IMPORTED_1: &str = include_str!("../schemas/imported-1.json");
+
 /// The schema of synced folders and their versions.
 const FILES: &str = include_str!("../schemas/files.json");
 
@@ -117,6 +120,12 @@ pub fn imported() -> Chain {
     built_in(IMPORTED)
 }
 
+/// All revisions of the built-in schema of imported data, oldest first.
+#[must_use]
+pub fn imported_revisions() -> Vec<Chain> {
+    vec![built_in(IMPORTED_1), imported()]
+}
+
 /// The built-in schema of synced folders. It is listed once the identity has a folder.
 #[must_use]
 pub fn files() -> Chain {
@@ -130,7 +139,8 @@ fn built_in(text: &str) -> Chain {
 
 fn chains(index: &dyn Index) -> Result<Vec<Chain>, ApiError> {
     let collection = CollectionPath::parse(COLLECTION).expect("the name is valid");
-    let (mut found, mut files) = (vec![(0, imported())], Some(files()));
+    let mut found: Vec<_> = imported_revisions().into_iter().map(|chain| (0, chain)).collect();
+    let mut files = Some(files());
     for app in walk::apps(index)? {
         found.extend(files.take_if(|files| files.schema.app == app).map(|files| (0, files)));
         Walk::new(index, &app, Some(&collection), None).each(|path, record| {

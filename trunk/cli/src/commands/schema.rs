@@ -149,7 +149,7 @@ pub(super) async fn perform(command: SchemaCommand, context: &Context) -> Result
         }
         SchemaCommand::Remove(name) => {
             let found = find(&name.schema, context).await?;
-            let built_in = [registry::imported(), registry::files()];
+            let built_in = [registry::imported_revisions(), vec![registry::files()]].concat();
             if built_in.iter().any(|chain| found.id == chain.schema.cid().to_string()) {
                 return Err(ApiError::new(
                     Problem::PRECONDITION,
@@ -173,7 +173,7 @@ async fn compare(
     context: &Context,
 ) -> Result<(Vec<String>, Option<Json>), ApiError> {
     let schema = Schema::from_json(&new.schema)?;
-    let mut known = vec![registry::imported()];
+    let mut known = registry::imported_revisions();
     let old = if let Some(name) = against {
         let old = resolve(&name, context).await?;
         known.push(Chain::new(&old.to_json(), &[], &[])?);

@@ -23,8 +23,10 @@ fn blocks_keep_their_bytes_and_version_1_stays_readable() {
 
 #[test]
 fn the_published_schema_of_imports_keeps_its_cid() {
-    // Lenses refer to it. A change needs a second built-in revision.
+    // Lenses refer to it. A change needs another built-in revision.
     expect!["bafyreianltmvgpgc56d5lkoq7veb3gfj5gryifwhogu6nvi6ynyt6pxvtu"]
+        .assert_eq(&registry::imported_revisions()[0].schema.cid().to_string());
+    expect!["bafyreiclr7pxxisfss35xvtxks6nevoorx3krwznhwsmp6cc3sffnw45om"]
         .assert_eq(&registry::imported().schema.cid().to_string());
 }
 

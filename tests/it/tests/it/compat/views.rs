@@ -81,7 +81,13 @@ async fn view(node: &Node, name: &str) -> Value {
         "attachments" => hashes(node, &["data", "files", "--to"]),
         "space attachments" => hashes(node, &[TRIP, &["data", "files", "--to"]].concat()),
         "site version 1" => hashes(node, &["site", "clone", "--at", "1", "blog"]),
-        "schemas" => rows(&list("schema.list", name).await, &["app", "id", "cid"]),
+        "schemas" => {
+            // This built-in revision is newer than the recordings.
+            let mut schemas = list("schema.list", name).await;
+            let all = schemas.as_array_mut().unwrap();
+            all.retain(|one| one["app"] != "org.rhizome.pod" || one["revision"] != 2);
+            rows(&schemas, &["app", "id", "cid"])
+        }
         "spaces" => {
             rows(&list("space.list", name).await, &["id", "name", "state", "role", "members"])
         }
