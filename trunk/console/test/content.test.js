@@ -32,6 +32,7 @@ test('content is edited in the console', { skip }, async (t) => {
   tab.page.on('dialog', (dialog) => dialog.accept());
   await tab.signIn(pod);
   await t.test('contacts', () => editContact(tab, pod));
+  await t.test('groups and birthdays', () => showGroup(tab, pod));
   await t.test('calendar', () => editEvents(tab));
   await t.test('bookmarks', () => addBookmark(tab));
   await t.test('the export has the edits and keeps the rest', () => checkExport(pod));
@@ -65,6 +66,17 @@ async function editContact(tab, pod) {
   await tab.click('Save');
   await closed(tab);
   await tab.sees('555 0199');
+}
+
+async function showGroup(tab, pod) {
+  await pod.run('import', 'contacts', join(SAMPLES, '../cases/group.vcf'), '--yes');
+  await tab.fill({ 'Filter contacts': 'choir' });
+  await open(tab, 'Choir');
+  const card = tab.page.locator('article.contact');
+  await card.getByRole('link', { name: 'Kim Example' }).click();
+  await card.getByRole('link', { name: 'Choir' }).waitFor();
+  await pod.run('data', 'update', `contacts/${tab.page.url().split('id=')[1]}`, 'birthday=--05-09');
+  await card.getByText('May 9', { exact: true }).waitFor();
 }
 
 async function editEvents(tab) {
