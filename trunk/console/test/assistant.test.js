@@ -173,7 +173,10 @@ async function calendar({ pod }, t) {
   assert.deepEqual(paths((await planner.call('query', from({ $timestamp: time }))).documents), [path]);
   const account = await pod.run('dav', 'add', 'phone', '--calendars');
   const authorization = `Basic ${btoa(`${account.username}:${account.password}`)}`;
-  const served = await fetch(`${account.calendar_url}dentist.ics`, { headers: { authorization } });
+  const headers = { authorization, depth: '1' };
+  const listing = await fetch(account.calendar_url, { method: 'PROPFIND', headers });
+  const [href] = /[^>]+\.ics(?=<)/.exec(await listing.text());
+  const served = await fetch(new URL(href, account.url), { headers });
   assert.match(await served.text(), /DTSTART:20270305T090000Z/);
 }
 
