@@ -20,7 +20,7 @@ function clients(account: Account): Client[] {
   const webdav = [
     'Add a WebDAV server in the program.',
     SIGN_IN,
-    'Hidden files cannot be changed, so the Finder and LibreOffice may be unable to save.',
+    'Hidden files, such as .gitignore, are read-only.',
   ];
   const files = { name: 'Files', url, steps: webdav };
   if (!contacts && !calendar) return [files];

@@ -113,10 +113,21 @@ pub(super) fn open<'a>(
 /// Keeps apps from changing hidden paths. `.rhizomeignore` decides which private files are
 /// uploaded, and other programs run commands from files such as `.git/config`.
 pub(super) fn check_changeable(context: &dyn Context, path: &RelPath) -> Result<(), ApiError> {
-    context.grant().filter(|_| path.is_hidden()).map_or(Ok(()), |grant| {
-        let message = format!("app {} cannot change the hidden path `{path}`", grant.app);
-        Err(ApiError::new(Problem::NOT_PERMITTED, message))
-    })
+    context.grant().filter(|_| path.is_hidden() && !is_client_metadata(path)).map_or(
+        Ok(()),
+        |grant| {
+            let message = format!("app {} cannot change the hidden path `{path}`", grant.app);
+            Err(ApiError::new(Problem::NOT_PERMITTED, message))
+        },
+    )
+}
+
+/// The Finder and LibreOffice cannot save without these files. Nothing reads commands from them.
+fn is_client_metadata(path: &RelPath) -> bool {
+    let name = path.name();
+    let is_lock = name.starts_with(".~lock.") && name.ends_with('#');
+    (is_lock || name == ".DS_Store" || name.starts_with("._"))
+        && path.parent().is_none_or(|parent| !parent.is_hidden())
 }
 
 pub(super) fn read(index: &dyn Index, id: FolderId) -> Result<Option<Folder>, ApiError> {

@@ -100,9 +100,14 @@ async fn refused_requests_change_nothing_and_deleted_files_can_be_restored() {
 }
 
 async fn refusals(account: &Account) {
+    for metadata in [".DS_Store", "._a.txt", ".~lock.a.odt%23"] {
+        account.expect(&format!("PUT {metadata}"), 201).await;
+        account.expect(&format!("DELETE {metadata}"), 204).await;
+    }
     for line in [
         "PUT .rhizomeignore",
         "MKCOL .git",
+        "PUT repo/.git/._config",
         "DELETE repo",
         "DELETE .",
         "DELETE ..",
