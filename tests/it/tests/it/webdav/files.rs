@@ -107,7 +107,7 @@ async fn refusals(account: &Account) {
     for line in [
         "PUT .rhizomeignore",
         "MKCOL .git",
-        "PUT repo/.git/._config",
+        "PUT repo/.settings",
         "DELETE repo",
         "DELETE .",
         "DELETE ..",
