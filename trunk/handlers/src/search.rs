@@ -1,5 +1,6 @@
 //! `data.search`: the substring scan, and ranked search over an identity and its spaces.
 
+mod content;
 mod files;
 mod scope;
 

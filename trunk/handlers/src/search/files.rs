@@ -1,14 +1,9 @@
 //! Makes the current files of folders searchable by name and directory.
 
 use rhizome_api::search::FileLocation;
-use rhizome_doc::search::{Content, Extract};
+use rhizome_doc::search::Content;
 use rhizome_files::{APP, Kind, UNTIL_MAX};
 use rhizome_schema::{DocPath, Fields, Value};
-
-/// Selects the searchable content of an app's documents.
-pub(super) fn extractor(app: &str) -> Extract {
-    if app == APP { file_content } else { |fields| Some(Content::of(fields)) }
-}
 
 /// The folder and path of a result, if it is a file version.
 pub(super) fn location(app: &str, document: &DocPath, fields: &Fields) -> Option<FileLocation> {
@@ -16,7 +11,7 @@ pub(super) fn location(app: &str, document: &DocPath, fields: &Fields) -> Option
     Some(FileLocation { folder: document.segments().nth(1)?.to_owned(), path })
 }
 
-fn file_content(fields: &Fields) -> Option<Content<'_>> {
+pub(super) fn file_content(fields: &Fields) -> Option<Content<'_>> {
     let path = current_path(fields)?;
     Some(Content { title: path.rsplit('/').next()?, texts: vec![path], tags: Vec::new() })
 }

@@ -1,6 +1,6 @@
 //! The replicas, collections and documents that one caller's ranked search covers.
 
-use super::files::extractor;
+use super::content::extractor;
 use crate::space::{Freshness, Spaces};
 use crate::{Context, Platform};
 use rhizome_api::ApiError;
