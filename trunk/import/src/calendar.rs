@@ -27,6 +27,9 @@ pub use tree::{Component, LocalTime, Property, TimeZones};
 pub use write::CalendarWriter;
 use zones::{Moment, Zones};
 
+/// The `PRODID` of the files that Rhizome writes.
+const PRODUCT: &str = "-//Rhizome//Export//EN";
+
 /// Components, and the value of the field `type` for each.
 const TYPES: [(&str, &str); 3] = [("VEVENT", "event"), ("VTODO", "task"), ("VJOURNAL", "journal")];
 
@@ -144,9 +147,9 @@ fn name_calendar(draft: &mut Draft, path: &str, header: &Header) {
         revision.calendar = Some(name.clone());
         revision.unnamed_hash = Some(content_hash(&draft.collection, &draft.fields));
         draft.text("calendar", name);
-    } else if header.method.is_none() {
+    } else {
         let uid = draft.fields.get("uid").and_then(Field::as_text).unwrap_or_default();
-        revision.calendar = header::name_from_path(path, uid).map(str::to_owned);
+        revision.calendar = header.default_name(path, uid).map(str::to_owned);
     }
 }
 

@@ -93,7 +93,7 @@ fn document(origin: &Origin<'_>, path: &str, mut lines: Vec<Line>) -> Draft {
     draft.fields = mapped_fields(&FIELDS, &lines);
     let modified = draft.date(value("REV").as_deref());
     draft.times(None, modified);
-    draft.revision = Some(Box::new(Revision { modified, ..Revision::default() }));
+    draft.revision = Some(Box::new(Revision { uid, modified, ..Revision::default() }));
     group::read(&lines, &mut draft);
     content_lines::detach(&mut lines, origin.options, &mut draft);
     draft.text("vcard", content_lines::stored(&lines));

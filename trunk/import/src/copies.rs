@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::earlier::Earlier;
 use crate::item::SkipReason;
-use crate::revision::Revision;
+use crate::revision::{Existing, Revision};
 use crate::survey::{Found, Item};
 use crate::twins;
 
@@ -37,8 +37,14 @@ type Cluster<'a> = (Candidate<'a>, Vec<(Candidate<'a>, SkipReason)>);
 type Edited<'a> = &'a mut dyn FnMut(&Item, &str) -> bool;
 
 impl Assignment {
-    pub(crate) fn new(found: &[Found], earlier: &Earlier, edited: Edited<'_>) -> Self {
-        let mut assignment = Self { names: twins::names(found, earlier), ..Self::default() };
+    pub(crate) fn new(
+        found: &[Found],
+        earlier: &Earlier,
+        existing: &Existing,
+        edited: Edited<'_>,
+    ) -> Self {
+        let mut assignment =
+            Self { names: twins::names(found, earlier, existing), ..Self::default() };
         let candidates = found.iter().enumerate().filter_map(|(at, found)| {
             let item = found.item()?;
             Some(Candidate { at, path: &found.path, item, revision: item.revision.as_deref()? })
@@ -48,7 +54,7 @@ impl Assignment {
         for group in candidates.chunk_by(|a, b| a.key() == b.key()).filter(|it| it.len() > 1) {
             let clusters = clusters(group);
             for cluster in &clusters {
-                assignment.merge(cluster, clusters.len() == 1, earlier, edited);
+                assignment.merge(cluster, clusters.len() == 1, earlier, existing, edited);
             }
         }
         assignment.add_replaced(found, earlier);
@@ -61,9 +67,13 @@ impl Assignment {
         (best, others): &Cluster<'_>,
         is_only: bool,
         earlier: &Earlier,
+        existing: &Existing,
         edited: Edited<'_>,
     ) {
-        self.copies.extend(others.iter().map(|(copy, reason)| (copy.at, *reason)));
+        self.copies.extend(others.iter().map(|(copy, reason)| {
+            let is_merged = copy.revision.is_cancellation() && copy.revision.cancels(best.revision);
+            (copy.at, if is_merged { SkipReason::MergedCancellation } else { *reason })
+        }));
         let all = [best].into_iter().chain(others.iter().map(|(copy, _)| copy));
         let mut stored: Vec<_> = all
             .filter_map(|copy| {
@@ -84,7 +94,8 @@ impl Assignment {
         self.names.insert(best.at, kept.clone());
         // A document with other content can be a namesake that has left the source.
         stored.retain(|&(name, own, is_unchanged)| {
-            let is_outdated = earlier.events.get(name).is_some_and(|it| best.revision.is_newer(it));
+            let is_outdated =
+                existing.events.get(name).is_some_and(|it| best.revision.is_newer(it));
             name != kept && (own == hash || is_unchanged || is_outdated && !best.item.has_weak_id)
         });
         self.surplus.insert(best.at, stored.iter().map(|it| it.0.clone()).collect());

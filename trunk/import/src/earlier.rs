@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::field::{ContentHash, Fields, content_hash};
 use crate::item::Known;
-use crate::revision::Revision;
 
 /// What the pod remembers of the imports of one source, as far as it is still there.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
@@ -16,8 +15,6 @@ pub struct Earlier {
     /// The [`body_hash`] of each Markdown note. It identifies a source whose content hashes changed
     /// because this version extracts more fields.
     pub bodies: BTreeMap<String, ContentHash>,
-    /// The revision of each event.
-    pub events: BTreeMap<String, Revision>,
 }
 
 /// Columns, each with the file that it is in.

@@ -116,6 +116,9 @@ impl<'s> Import<'s> {
             Ok(mut draft) => {
                 let calendar = item.calendar.clone().map(Field::Text);
                 draft.unhashed.extend(calendar.map(|name| ("calendar".to_owned(), name)));
+                if let Some(cancellation) = &item.cancellation {
+                    draft.unhashed.extend(cancellation.changes(&draft.fields));
+                }
                 Ok(draft.finish(&item.key, &item.path))
             }
             Err(source) => Err(ItemFailure { path: item.path.clone(), source }),

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Serialize, Serializer};
 use sha2::{Digest, Sha256};
 
+use crate::cancellation::Cancellation;
 use crate::field::{AttachmentId, ContentHash, Field, Fields, short_base32};
 use crate::importer::Importer;
 use crate::source::{Refusal, Source, SourceError};
@@ -140,6 +141,15 @@ pub enum SkipReason {
     /// A reason specific to the format.
     #[error("{0}")]
     Unsupported(&'static str),
+    /// A document that was not imported from this item has its id or UID.
+    #[error("already exists in Rhizome; delete the document to import this copy")]
+    Exists,
+    /// The source also has the event that this message cancels.
+    #[error("this cancellation is merged with its event")]
+    MergedCancellation,
+    /// An import does not change an event that the user created or edited.
+    #[error("this event was cancelled, but was created or edited in Rhizome; cancel it there")]
+    UnappliedCancellation,
 }
 
 impl Serialize for SkipReason {
@@ -159,6 +169,8 @@ pub struct PlannedItem {
     /// The calendar of an event whose file states none.
     #[serde(skip)]
     pub(crate) calendar: Option<String>,
+    #[serde(skip)]
+    pub(crate) cancellation: Option<Box<Cancellation>>,
     /// What will happen to it.
     pub action: Action,
     /// The file it is in.
@@ -170,6 +182,12 @@ pub struct PlannedItem {
 }
 
 impl PlannedItem {
+    /// If the item only cancels its stored event, the fields to change in that event. The caller
+    /// keeps the other stored fields, and ignores those of [`crate::Import::read_item`].
+    pub fn stored_changes(&self, stored: impl FnOnce() -> Fields) -> Option<Fields> {
+        self.cancellation.as_ref().filter(|it| it.keeps_stored).map(|it| it.changes(&stored()))
+    }
+
     /// Why it is left out, for a report: one row of many is told by its document.
     #[must_use]
     pub fn skipped_for(&self, reason: &SkipReason) -> String {

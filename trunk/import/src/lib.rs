@@ -15,6 +15,7 @@
 
 mod bookmarks;
 mod calendar;
+mod cancellation;
 mod contacts;
 mod content_lines;
 mod copies;
@@ -85,7 +86,7 @@ pub use plan::{ITEMS_MAX, Plan, PlanError, Progress, Sample, Totals, eta_ms};
 pub use records::{FILE_BYTES_MAX, RECORD_BYTES_MAX};
 pub use report::{REPORT_LINES_MAX, Report, ReportLine};
 pub use resource::{Resource, ResourceError, read_icalendar, read_vcard};
-pub use revision::Revision;
+pub use revision::{Existing, Revision};
 pub use source::{Entry, Listed, MemorySource, Refusal, Source, SourceError};
 pub use survey::Survey;
 pub use unpacked::{Unpacked, is_zip_of_parts};

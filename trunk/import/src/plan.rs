@@ -6,12 +6,14 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
+use crate::cancellation::Cancellations;
 use crate::copies::Assignment;
 use crate::earlier::Earlier;
 use crate::importer::Importer;
 use crate::item::{Action, DocumentId, ItemKey, Loss, PlannedItem, SkipReason};
 use crate::layout::{Column, Layout};
 use crate::report::REPORT_LINES_MAX;
+use crate::revision::{Existing, Revision};
 use crate::survey::{Found, Item, Survey, What};
 use series::MainEvents;
 
@@ -125,6 +127,19 @@ impl Survey {
         earlier: &Earlier,
         edited: &mut dyn FnMut(&ItemKey) -> bool,
     ) -> Plan {
+        self.plan_with(scope, earlier, &Existing::default(), edited)
+    }
+
+    /// Like [`Self::plan`], and also compares contacts and events with the `existing` ones. The
+    /// caller must apply [`PlannedItem::stored_changes`].
+    #[must_use]
+    pub fn plan_with(
+        self,
+        scope: &str,
+        earlier: &Earlier,
+        existing: &Existing,
+        edited: &mut dyn FnMut(&ItemKey) -> bool,
+    ) -> Plan {
         let Survey { importer, found, losses, headers, .. } = self;
         let key = |importer, name: &str| ItemKey {
             importer,
@@ -132,38 +147,43 @@ impl Survey {
             original_id: name.to_owned(),
         };
         let Assignment { mut names, copies, mut surplus } =
-            Assignment::new(&found, earlier, &mut |item, name| edited(&key(item.format, name)));
-        let series = MainEvents::new(&found, earlier);
+            Assignment::new(&found, earlier, existing, &mut |item, name| {
+                edited(&key(item.format, name))
+            });
+        let context = Context::new(&found, earlier, existing);
         let mut plan = Plan { headers, ..Plan::empty(importer) };
         let mut recognised = 0;
         for (at, Found { path, row, bytes, what }) in found.into_iter().enumerate() {
-            let item = match what {
-                What::Other(action) => {
-                    let key = key(importer, &path);
-                    PlannedItem { key, own: None, calendar: None, action, path, row, bytes }
-                }
+            let mut planned = PlannedItem {
+                key: key(importer, &path),
+                own: None,
+                calendar: None,
+                cancellation: None,
+                action: Action::New,
+                path,
+                row,
+                bytes,
+            };
+            match what {
+                What::Other(action) => planned.action = action,
                 What::Item(item) => {
                     let name = names.remove(&at);
-                    let own = name.is_some().then(|| item.name.clone());
-                    let key = key(item.format, name.as_ref().unwrap_or(&item.name));
-                    recognised += u64::from(earlier.items.contains_key(&key.original_id));
-                    let stored = earlier.events.get(&key.original_id);
-                    let calendar = series.calendar(item.revision.as_deref(), stored);
-                    let action = match copies.get(&at) {
-                        Some(reason) => Action::Skip(*reason),
-                        None => judge(&item, &key.original_id, earlier, &series, || edited(&key)),
-                    };
-                    for original_id in surplus.remove(&at).unwrap_or_default() {
-                        plan.surplus.push(ItemKey { original_id, ..key.clone() }.document_id());
+                    planned.own = name.is_some().then(|| item.name.clone());
+                    planned.key = key(item.format, name.as_ref().unwrap_or(&item.name));
+                    recognised += u64::from(earlier.items.contains_key(&planned.key.original_id));
+                    match copies.get(&at) {
+                        Some(reason) => planned.action = Action::Skip(*reason),
+                        None => context.decide(&item, &mut planned, edited),
+                    }
+                    for name in surplus.remove(&at).unwrap_or_default() {
+                        plan.surplus.push(key(item.format, &name).document_id());
                         recognised += 1;
                     }
-                    let planned = PlannedItem { key, own, calendar, action, path, row, bytes };
                     plan.taste(&planned, &item);
-                    planned
                 }
-            };
-            plan.totals.count(&item);
-            plan.items.push(item);
+            }
+            plan.totals.count(&planned);
+            plan.items.push(planned);
         }
         // Unscoped importers also know the items of unrelated sources, such as other mailboxes.
         if plan.totals.fail == 0 && (importer.is_scoped() || importer == Importer::Keep) {
@@ -177,12 +197,55 @@ impl Survey {
     }
 }
 
+/// What each item is compared with.
+struct Context<'a> {
+    earlier: &'a Earlier,
+    existing: &'a Existing,
+    other_events: BTreeMap<(&'a str, Option<i64>), &'a Revision>,
+    series: MainEvents,
+    cancellations: Cancellations,
+}
+
+impl<'a> Context<'a> {
+    fn new(found: &[Found], earlier: &'a Earlier, existing: &'a Existing) -> Self {
+        let others = existing.other_events.iter().filter_map(|it| Some((it.key()?, it)));
+        let (series, cancellations) = (MainEvents::new(found, existing), Cancellations::new(found));
+        Self { earlier, existing, other_events: others.collect(), series, cancellations }
+    }
+
+    /// Sets the action of `planned`, and an event's calendar and cancellation.
+    fn decide(
+        &self,
+        item: &Item,
+        planned: &mut PlannedItem,
+        edited: &mut dyn FnMut(&ItemKey) -> bool,
+    ) {
+        let PlannedItem { key, action, calendar, cancellation, .. } = planned;
+        let key = &*key;
+        *action = judge(item, &key.original_id, self, || edited(key));
+        let Some(own) = item.revision.as_deref() else { return };
+        let new_key = own.key().filter(|_| *action == Action::New);
+        if item.format == Importer::Contacts {
+            if new_key.is_some_and(|(uid, _)| self.existing.other_contacts.contains(uid)) {
+                *action = Action::Skip(SkipReason::Exists);
+            }
+            return;
+        }
+        let other = new_key.and_then(|key| self.other_events.get(&key).copied());
+        if other.is_some() {
+            *action = Action::Skip(SkipReason::Exists);
+        }
+        let stored = self.existing.events.get(&key.original_id).or(other);
+        *calendar = self.series.calendar(Some(own), stored);
+        *cancellation = self.cancellations.revise(action, own, stored, || edited(key));
+    }
+}
+
 /// What happens to an item that is called `name`.
 fn judge(
     item: &Item,
     name: &str,
-    earlier: &Earlier,
-    series: &MainEvents,
+    Context { earlier, existing, series, .. }: &Context<'_>,
     edited: impl FnOnce() -> bool,
 ) -> Action {
     if item.is_deleted {
@@ -192,7 +255,7 @@ fn judge(
             return Action::Skip(SkipReason::Unsupported("message is marked as deleted"));
         }
     }
-    let (own, stored) = (item.revision.as_deref(), earlier.events.get(name));
+    let (own, stored) = (item.revision.as_deref(), existing.events.get(name));
     let Some(known) = earlier.items.get(name) else {
         return own.and_then(|own| series.objection(own)).map_or(Action::New, Action::Skip);
     };
@@ -206,7 +269,14 @@ fn judge(
     if known.content_hash == item.content_hash || unnamed == Some(known.content_hash) {
         let gains_calendar = stored.is_some_and(|it| it.calendar.is_none())
             && series.calendar(own, stored).is_some();
-        if gains_calendar && !edited() { Action::Update } else { Action::Same }
+        // Writing the invitation again would undo a cancellation that was merged with it.
+        let revives = event.is_some_and(|(own, it)| it.is_cancelled && !own.is_cancelled);
+        let is_partial = own.is_some_and(Revision::is_cancellation);
+        if gains_calendar && !revives && !is_partial && !edited() {
+            Action::Update
+        } else {
+            Action::Same
+        }
     } else if edited() {
         Action::Skip(SkipReason::Edited)
     } else if let Some(reason) = event.and_then(|(own, stored)| own.objection(stored)) {

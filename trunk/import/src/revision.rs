@@ -1,5 +1,7 @@
 //! Decides which of two copies of an event or contact is the one to keep.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::contacts::UNIQUE_ID_BYTES_MIN;
 use crate::field::{ContentHash, Field, Fields};
 use crate::item::SkipReason;
@@ -11,10 +13,22 @@ const DETAILS: [&str; 8] =
 /// The bits of `title` and `start`.
 const ESSENTIAL: u8 = 0b11;
 
+/// The contacts and events in the collections that an import writes to.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Existing {
+    /// Imported events, by their names in [`crate::Earlier::items`].
+    pub events: BTreeMap<String, Revision>,
+    /// Events whose UID did not come from an import.
+    pub other_events: Vec<Revision>,
+    /// The UIDs of contacts that did not come from an import.
+    pub other_contacts: BTreeSet<String>,
+}
+
 /// How recent and how complete a copy of an item is. Times are microseconds since 1970.
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct Revision {
-    /// An event's UID, if it is long enough to be unique.
+    /// Its UID, if it is long enough to be unique.
     pub(crate) uid: Option<String>,
     /// Its `RECURRENCE-ID`, independent of the notation.
     pub(crate) occurrence: Option<i64>,
@@ -29,6 +43,7 @@ pub struct Revision {
     /// One bit for each of [`DETAILS`].
     pub(crate) details: u8,
     pub(crate) attendees: usize,
+    pub(crate) is_cancelled: bool,
 }
 
 impl Revision {
@@ -52,6 +67,7 @@ impl Revision {
             stamped: time("stampedAt"),
             details: DETAILS.into_iter().enumerate().map(bit).sum(),
             attendees: fields.get("attendees").map_or(0, |list| list.items().len()),
+            is_cancelled: text("status").is_some_and(|it| it.eq_ignore_ascii_case("CANCELLED")),
             ..Self::default()
         }
     }
@@ -65,6 +81,23 @@ impl Revision {
     pub(crate) fn is_response(&self) -> bool {
         let method = self.method.as_deref().unwrap_or_default();
         ["REPLY", "COUNTER", "DECLINECOUNTER", "REFRESH", "ADD"].contains(&method)
+    }
+
+    /// Whether this is a `CANCEL` message.
+    pub(crate) fn is_cancellation(&self) -> bool {
+        self.method.as_deref() == Some("CANCEL")
+    }
+
+    /// Whether this copy is cancelled, and `other` is neither cancelled nor more recent.
+    pub(crate) fn cancels(&self, other: &Self) -> bool {
+        let is_current = self.is_newer(other)
+            || !(other.is_newer(self) || is_before(self.stamped, other.stamped));
+        self.is_cancelled && !other.is_cancelled && is_current
+    }
+
+    /// Whether this copy has every detail of `other`, and a title or start that `other` lacks.
+    pub(crate) fn completes(&self, other: &Self) -> bool {
+        other.details & !self.details == 0 && self.details & !other.details & ESSENTIAL != 0
     }
 
     /// Whether `SEQUENCE`, or else the edit time, shows that this copy is the newer one.
@@ -84,7 +117,7 @@ impl Revision {
         if other.is_response() {
             return None;
         }
-        if other.is_newer(self) {
+        if other.is_newer(self) || self.method.is_some() && other.cancels(self) {
             return Some(SkipReason::Older);
         }
         if self.is_part_of(other) {
@@ -101,8 +134,8 @@ impl Revision {
     /// Whether this copy lacks details of `other`, with no sign that an edit removed them.
     fn is_part_of(&self, other: &Self) -> bool {
         let missing = other.details & !self.details;
-        if self.method.as_deref() == Some("CANCEL") {
-            return missing != 0;
+        if self.is_cancellation() {
+            return missing != 0 || self.attendees < other.attendees;
         }
         if missing & ESSENTIAL != 0 {
             return !is_before(other.modified, self.modified);

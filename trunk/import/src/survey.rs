@@ -13,7 +13,7 @@ use crate::item::{Action, ItemError, Loss, SkipReason};
 use crate::layout::Column;
 use crate::path::{extension, file_name, hidden_part};
 use crate::plan::{ITEMS_MAX, PlanError, Progress};
-use crate::revision::Revision;
+use crate::revision::{Existing, Revision};
 use crate::source::Refusal;
 use crate::twins;
 use crate::unsupported::advice;
@@ -81,7 +81,7 @@ impl Survey {
     /// Whether this source continues the imports that brought `earlier`, which came from `place`.
     #[must_use]
     pub fn continues(&self, earlier: &Earlier, place: Place) -> bool {
-        let names = twins::names(&self.found, earlier);
+        let names = twins::names(&self.found, earlier, &Existing::default());
         let stored: BTreeSet<&String> = earlier.items.keys().collect();
         let was_imported = |id: &String| twins::variants(id, &stored).next().is_some();
         let mut items = Common { theirs: earlier.items.len(), ..Common::default() };

@@ -7,13 +7,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::earlier::{Earlier, file_of};
 use crate::field::ContentHash;
 use crate::item::Known;
+use crate::revision::Existing;
 use crate::survey::{Found, Item};
 
 /// Limits searches among earlier items with one id, which would otherwise be quadratic.
 const CANDIDATES_MAX: usize = 64;
 
 /// What items are called instead of their own names, by their places in `found`.
-pub(crate) fn names(found: &[Found], earlier: &Earlier) -> BTreeMap<usize, String> {
+pub(crate) fn names(
+    found: &[Found],
+    earlier: &Earlier,
+    existing: &Existing,
+) -> BTreeMap<usize, String> {
     let items = found.iter().enumerate().filter_map(|(at, found)| {
         let item = found.item()?;
         Some(Twin { at, item, file: item.twin.as_deref()? })
@@ -23,7 +28,7 @@ pub(crate) fn names(found: &[Found], earlier: &Earlier) -> BTreeMap<usize, Strin
     let groups = items.chunk_by(|one, other| one.item.name == other.item.name);
     let mut names = groups.flat_map(|group| names_of_group(group, earlier)).collect();
     if !earlier.items.is_empty() {
-        adopt(found, earlier, &mut names);
+        adopt(found, earlier, existing, &mut names);
     }
     names
 }
@@ -31,12 +36,17 @@ pub(crate) fn names(found: &[Found], earlier: &Earlier) -> BTreeMap<usize, Strin
 /// Matches items that look new to earlier items that are otherwise unclaimed: by the name that
 /// an earlier release gave them; for events, by UID and occurrence; or, for rows, by content, which
 /// does not depend on column order.
-fn adopt(found: &[Found], earlier: &Earlier, names: &mut BTreeMap<usize, String>) {
+fn adopt(
+    found: &[Found],
+    earlier: &Earlier,
+    existing: &Existing,
+    names: &mut BTreeMap<usize, String>,
+) {
     let mut free: BTreeSet<&String> = earlier.items.keys().collect();
     let items = found.iter().enumerate().filter_map(|(at, found)| Some((at, found.item()?)));
     let mut new: Vec<_> =
         items.filter(|(at, item)| !free.remove(names.get(at).unwrap_or(&item.name))).collect();
-    let events = free.iter().filter_map(|name| Some((earlier.events.get(*name)?.key()?, *name)));
+    let events = free.iter().filter_map(|name| Some((existing.events.get(*name)?.key()?, *name)));
     let mut by_event = BTreeMap::<_, Vec<&String>>::new();
     events.for_each(|(key, name)| by_event.entry(key).or_default().push(name));
     new.retain(|(at, item)| {
@@ -44,7 +54,7 @@ fn adopt(found: &[Found], earlier: &Earlier, names: &mut BTreeMap<usize, String>
             let revision = item.revision.as_ref()?;
             let in_calendar = |name: &&String| {
                 revision.unnamed_hash.is_none()
-                    || earlier.events[*name].calendar == revision.calendar
+                    || existing.events[*name].calendar == revision.calendar
             };
             // Several documents can be unrelated events from a generator that reuses a UID.
             let names = by_event.get(&revision.key()?).filter(|names| names.len() == 1);
@@ -232,7 +242,7 @@ mod tests {
         let items = before.iter().map(|(name, text)| ((*name).to_owned(), known(text))).collect();
         let earlier = Earlier { items, ..Earlier::default() };
         let found: Vec<Found> = notes.iter().map(note).collect();
-        let names = names(&found, &earlier);
+        let names = names(&found, &earlier, &Existing::default());
         let named = |at| names.get(&at).map_or("7", String::as_str);
         let named: Vec<&str> = (0..notes.len()).map(named).collect();
         assert_eq!(named, expected);

@@ -2,6 +2,7 @@
 
 mod clients;
 mod devices;
+mod imports;
 mod protocol;
 
 use crate::spaces::{attempt, run};

@@ -7,7 +7,7 @@ use jiff::civil::DateTime;
 use super::notation::{Notation, UTC};
 use super::series::{Pattern, Series};
 use super::zones::{Moment, Zones};
-use super::{FIELDS, TIMES, TYPES, time_fields};
+use super::{FIELDS, PRODUCT, TIMES, TYPES, time_fields};
 use crate::content_lines::{
     Line, apply_edits, component_text, escape, find, folded, restored, split_nested,
 };
@@ -80,8 +80,7 @@ impl CalendarWriter {
     /// The file, for a calendar called `name`.
     #[must_use]
     pub fn finish(self, name: Option<&str>) -> String {
-        let mut head =
-            vec![Line::new("VERSION", "2.0"), Line::new("PRODID", "-//Rhizome//Export//EN")];
+        let mut head = vec![Line::new("VERSION", "2.0"), Line::new("PRODID", PRODUCT)];
         head.extend(name.map(|name| Line::new("X-WR-CALNAME", escape(name))));
         let mut text = format!("BEGIN:VCALENDAR\r\n{}", folded(&head));
         text.extend(self.zones.definitions().map(|zone| component_text("VTIMEZONE", zone)));

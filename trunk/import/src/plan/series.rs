@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::earlier::Earlier;
+use crate::importer::Importer;
 use crate::item::SkipReason;
-use crate::revision::Revision;
+use crate::revision::{Existing, Revision};
 use crate::survey::Found;
 
-/// The main events of a source and of earlier imports, by UID.
+/// The main events of a source and of the pod, by UID.
 pub(super) struct MainEvents(BTreeMap<String, MainEvent>);
 
 #[derive(Default)]
@@ -19,13 +19,15 @@ struct MainEvent {
 
 impl MainEvents {
     /// Collects those that an item of the source depends on.
-    pub(super) fn new(found: &[Found], earlier: &Earlier) -> Self {
-        let own = found.iter().filter_map(|found| found.item()?.revision.as_deref());
+    pub(super) fn new(found: &[Found], existing: &Existing) -> Self {
+        let events =
+            found.iter().filter_map(Found::item).filter(|it| it.format == Importer::Calendar);
+        let own = events.filter_map(|item| item.revision.as_deref());
         let dependents = own.clone().filter(|it| it.occurrence.is_some() || it.calendar.is_none());
         let wanted: BTreeSet<&str> = dependents.filter_map(|it| it.uid.as_deref()).collect();
         let mut versions = BTreeMap::<&str, [Vec<&Revision>; 2]>::new();
-        for (side, event) in earlier.events.values().map(|it| (0, it)).chain(own.map(|it| (1, it)))
-        {
+        let stored = existing.events.values().chain(&existing.other_events);
+        for (side, event) in stored.map(|it| (0, it)).chain(own.map(|it| (1, it))) {
             if let Some((uid, None)) = event.key()
                 && wanted.contains(uid)
                 && !event.is_response()

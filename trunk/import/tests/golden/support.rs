@@ -1,12 +1,12 @@
 //! Runs an import and collects what tests assert on.
 
 use rhizome_import::{
-    Action, ContentHash, Earlier, Field, Fields, Import, ImportedItem, Importer, Known,
+    Action, ContentHash, Earlier, Existing, Field, Fields, Import, ImportedItem, Importer, Known,
     MemorySource, Options, Plan, Revision, Source, ZipSource,
 };
 use serde_json::Value;
 
-use crate::{folder, here, plan};
+use crate::{folder, here};
 
 pub struct Run {
     pub plan: Plan,
@@ -32,8 +32,12 @@ impl Run {
         options: Options,
         earlier: &Earlier,
     ) -> Self {
-        let mut import = Import::open(source, importer, options).unwrap();
-        let plan = plan(&mut import, earlier);
+        Self::of(Import::open(source, importer, options).unwrap(), earlier, &Existing::default())
+    }
+
+    fn of(mut import: Import<'_>, earlier: &Earlier, existing: &Existing) -> Self {
+        let survey = import.survey(&mut |_| std::ops::ControlFlow::Continue(())).unwrap();
+        let plan = survey.plan_with("", earlier, existing, &mut |_| false);
         let writes = plan.items.iter().filter(|item| item.action.writes());
         let items = writes.map(|item| import.read_item(item).unwrap()).collect();
         let mut lines: Vec<_> =
@@ -61,9 +65,10 @@ impl Run {
         let events = self.items.iter().filter(|it| it.provenance.importer == Importer::Calendar);
         let events =
             events.map(|it| (it.provenance.original_id.clone(), Revision::of_event(&it.fields)));
-        let earlier =
-            Earlier { items: items.collect(), events: events.collect(), ..Earlier::default() };
-        Self::with(source, importer, Options::default(), &earlier)
+        let earlier = Earlier { items: items.collect(), ..Earlier::default() };
+        let mut existing = Existing::default();
+        existing.events.extend(events);
+        Self::of(Import::open(source, importer, Options::default()).unwrap(), &earlier, &existing)
     }
 
     /// The field `name` of each document.

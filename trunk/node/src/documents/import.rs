@@ -6,6 +6,7 @@
 
 mod apply;
 mod attachments;
+mod existing;
 mod folder;
 mod layout;
 mod ledger;
@@ -194,7 +195,8 @@ impl Job {
     fn decide(&self, survey: Survey, scope: &str, ledger: &Ledger) -> Result<Plan, ApiError> {
         let collection = self.collection.as_deref();
         let mut wrong = None;
-        let plan = survey.plan(scope, &ledger.earlier(collection), &mut |key| {
+        let existing = existing::read(self, ledger)?;
+        let plan = survey.plan_with(scope, &ledger.earlier(collection), &existing, &mut |key| {
             let edited = ledger.is_edited(&self.identity, &key.document_id(), collection);
             edited.unwrap_or_else(|error| {
                 wrong = Some(error);
@@ -327,8 +329,13 @@ fn unlisted(skipped: u64, failed: u64) -> Option<Unlisted> {
 fn other_kind(import: &mut Import<'_>, plan: &Plan) -> Option<ImportKind> {
     let Totals { new, update, same, .. } = plan.totals;
     let is_known = |item: &PlannedItem| {
-        use rhizome_import::SkipReason::{Edited, Older, Partial, Poorer};
-        matches!(item.action, Action::Skip(Edited | Older | Partial | Poorer))
+        use rhizome_import::SkipReason::{
+            Edited, Exists, Older, Partial, Poorer, UnappliedCancellation,
+        };
+        matches!(
+            item.action,
+            Action::Skip(Edited | Exists | Older | Partial | Poorer | UnappliedCancellation)
+        )
     };
     if new + update + same > 0 || plan.items.iter().any(is_known) {
         return None;

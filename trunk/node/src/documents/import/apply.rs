@@ -89,7 +89,7 @@ fn write_items(
     for (at, item) in todo.iter().enumerate() {
         let before = writing.events;
         match import.read_item(item) {
-            Ok(read) => writing.add(&item.action, &item.path, read)?,
+            Ok(read) => writing.add(item, read)?,
             Err(failure) => writing.report.failed(&failure),
         }
         if at + 1 == todo.len() {
@@ -232,18 +232,14 @@ struct Ready {
 impl Writing<'_> {
     /// Adds an item to the event being filled; one that cannot be written is reported, and so is
     /// one that somebody has changed here, which stays.
-    fn add(
-        &mut self,
-        action: &Action,
-        source: &str,
-        mut item: ImportedItem,
-    ) -> Result<(), ApiError> {
+    fn add(&mut self, planned: &PlannedItem, mut item: ImportedItem) -> Result<(), ApiError> {
+        let (action, source) = (&planned.action, planned.path.as_str());
         if *action == Action::Update && self.is_edited(&item)? {
             self.report.kept(source, SkipReason::Edited.to_string());
             return Ok(());
         }
-        match self.mutations(action, &item) {
-            Ok(None) => self.report.kept(source, SkipReason::Edited.to_string()),
+        match self.mutations(planned, &item) {
+            Ok(None) => self.report.kept(source, SkipReason::Exists.to_string()),
             Ok(Some(mutations)) => {
                 // Stored by now; a hundred waiting messages must not hold their content.
                 item.attachments.iter_mut().for_each(|file| file.embedded = None);
@@ -283,7 +279,7 @@ impl Writing<'_> {
     /// another document is in its place of which no import knows.
     fn mutations(
         &mut self,
-        action: &Action,
+        planned: &PlannedItem,
         item: &ImportedItem,
     ) -> Result<Option<Vec<Mutation>>, String> {
         for attachment in &item.attachments {
@@ -292,8 +288,11 @@ impl Writing<'_> {
         let collection = self.job.collection_of(&item.collection);
         let path = DocPath::parse(&format!("{collection}/{}", item.id));
         let path = path.map_err(|error| error_chain(&error))?;
-        let mut fields = Fields::new();
-        for (name, field) in &item.fields {
+        let before = fields_of(&self.job.identity, &path).map_err(|error| error.message)?;
+        let stored = before.as_deref();
+        let changes = stored.and_then(|it| planned.stored_changes(|| value::outline(it)));
+        let mut fields: Fields = stored.filter(|_| changes.is_some()).cloned().unwrap_or_default();
+        for (name, field) in changes.as_ref().unwrap_or(&item.fields) {
             let field = value::value(field, self.attachments.stored());
             fields.insert(name.clone(), field.map_err(|error| error_chain(&error))?);
         }
@@ -302,8 +301,7 @@ impl Writing<'_> {
                 *field = self.fitting(std::mem::replace(field, Value::Null))?;
             }
         }
-        let before = fields_of(&self.job.identity, &path).map_err(|error| error.message)?;
-        if *action == Action::New && before.as_deref().is_some_and(|before| *before != fields) {
+        if planned.action == Action::New && stored.is_some_and(|before| *before != fields) {
             return Ok(None);
         }
         if before.is_none() && is_contested(&self.job.identity, &path).map_err(|e| e.message)? {

@@ -7,8 +7,7 @@ use rhizome_api::ApiError;
 use rhizome_api::import::{Batch as ApiBatch, ImportKind};
 use rhizome_home::clock;
 use rhizome_import::{
-    Columns, ContentHash, DocumentId, Earlier, Field, Importer, Known, Provenance, Revision,
-    body_hash,
+    Columns, ContentHash, DocumentId, Earlier, Importer, Known, Provenance, Revision, body_hash,
 };
 use rhizome_request::DEFAULT_APP;
 use rhizome_request::walk::Walk;
@@ -249,7 +248,7 @@ struct Entry {
     known: Known,
     /// For [`Earlier::bodies`].
     body: Option<ContentHash>,
-    /// For [`Earlier::events`].
+    /// For [`Ledger::events`].
     event: Option<Box<Revision>>,
     /// That of its batch.
     rank: u64,
@@ -335,7 +334,8 @@ impl Ledger {
         let ItemRow { document, fingerprint, .. } = row;
         let is_usual = document.collection().as_str() == format.collection(&name);
         let body = text(&now, "body").filter(|_| format == Importer::Markdown).map(body_hash);
-        let event = (format == Importer::Calendar).then(|| Box::new(revision(&now)));
+        let event = (format == Importer::Calendar)
+            .then(|| Box::new(Revision::of_event(&value::outline(&now))));
         let entry =
             Entry { name, known, body, event, rank: batch.rank, document, fingerprint, is_usual };
         if format.is_tabular() {
@@ -361,10 +361,20 @@ impl Ledger {
         let last = self.known.values().filter_map(|of_item| of_item.iter().rfind(&counts));
         let bodies =
             last.clone().filter_map(|entry| Some((entry.name.clone(), entry.body?))).collect();
-        let event = |entry: &Entry| Some((entry.name.clone(), *entry.event.clone()?));
-        let events = last.clone().filter_map(event).collect();
         let items = last.map(|entry| (entry.name.clone(), entry.known.clone())).collect();
-        Earlier { items, bodies, events, columns: self.columns.most() }
+        Earlier { items, bodies, columns: self.columns.most() }
+    }
+
+    /// The revisions of the events among [`Self::earlier`].
+    pub fn events(&self, collection: Option<&str>) -> BTreeMap<String, Revision> {
+        let last =
+            self.known.values().filter_map(|all| all.iter().rfind(|it| it.is_in(collection)));
+        last.filter_map(|entry| Some((entry.name.clone(), *entry.event.clone()?))).collect()
+    }
+
+    /// Whether an import wrote this document.
+    pub fn contains(&self, document: &DocPath) -> bool {
+        self.known.get(document.id()).into_iter().flatten().any(|it| it.document == *document)
     }
 
     /// Whether a later import than `batch` wrote a document.
@@ -402,17 +412,6 @@ impl Ledger {
         let entry = self.known.get(id.as_str())?.iter().find(|entry| entry.is_in(collection))?;
         Some((&entry.document, &entry.fingerprint))
     }
-}
-
-/// The revision of a stored event, which depends only on texts, times and the lengths of lists.
-fn revision(fields: &Fields) -> Revision {
-    let field = |value: &Value| match value {
-        Value::Text(text) => Field::text(text),
-        Value::Timestamp(time) => Field::TimestampMicros(time.micros),
-        Value::Array(items) => Field::List(vec![Field::Null; items.len()]),
-        _ => Field::Null,
-    };
-    Revision::of_event(&fields.iter().map(|(name, value)| (name.clone(), field(value))).collect())
 }
 
 /// How new a file is at least that is newer than one which another device imported at `at_ms`, and

@@ -15,8 +15,8 @@ pub fn mend(
     is_stopped: &dyn Fn() -> bool,
 ) -> Result<Option<MendAnswer>, ApiError> {
     let stays = |item: &PlannedItem| {
-        use SkipReason::{Edited, Older, Poorer};
-        matches!(item.action, Action::Same | Action::Skip(Edited | Older | Poorer))
+        use SkipReason::{Edited, Exists, Older, Poorer};
+        matches!(item.action, Action::Same | Action::Skip(Edited | Exists | Older | Poorer))
     };
     let was_here = plan.items.iter().any(stays);
     // To see what is missing takes a walk over all documents.

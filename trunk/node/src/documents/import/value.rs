@@ -28,6 +28,17 @@ pub fn preview(field: &Field) -> Value {
     value
 }
 
+/// The texts, times and list lengths of a stored document, which determine an event's revision.
+pub(super) fn outline(fields: &rhizome_schema::Fields) -> rhizome_import::Fields {
+    let field = |value: &Value| match value {
+        Value::Text(text) => Field::text(text),
+        Value::Timestamp(time) => Field::TimestampMicros(time.micros),
+        Value::Array(items) => Field::List(vec![Field::Null; items.len()]),
+        _ => Field::Null,
+    };
+    fields.iter().map(|(name, value)| (name.clone(), field(value))).collect()
+}
+
 fn convert<E>(
     field: &Field,
     attachment: &dyn Fn(&AttachmentId) -> Result<Value, E>,

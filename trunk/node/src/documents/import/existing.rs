@@ -1,0 +1,37 @@
+//! The stored contacts and events that an import must not duplicate or replace with older copies.
+
+use super::ledger::{self, Ledger};
+use super::{Job, importer, value};
+use rhizome_api::ApiError;
+use rhizome_import::{Existing, Field, Importer, Revision};
+use rhizome_request::DEFAULT_APP;
+use rhizome_request::walk::Walk;
+
+/// Reads them from the collections that `job` writes to.
+pub fn read(job: &Job, ledger: &Ledger) -> Result<Existing, ApiError> {
+    let mut existing = Existing::default();
+    existing.events = ledger.events(job.collection.as_deref());
+    let formats = [Importer::Contacts, Importer::Calendar];
+    for format in formats.into_iter().filter(|it| importer(job.kind).includes(*it)) {
+        let collection = rhizome_request::collection(&job.collection_of(&format.collection("")))?;
+        let walk = Walk::new(job.identity.handle.index(), DEFAULT_APP, Some(&collection), None);
+        walk.each(|path, record| {
+            let fields = record.value.unwrap_or_default();
+            let uid = ledger::text(&fields, "uid");
+            if uid.is_some() && ledger.contains(&path) {
+                return true;
+            }
+            // DAV serves a document without a UID under its id.
+            let uid = uid.unwrap_or(path.id());
+            if format == Importer::Contacts {
+                existing.other_contacts.insert(uid.trim().to_owned());
+            } else {
+                let mut event = value::outline(&fields);
+                event.insert("uid".to_owned(), Field::text(uid));
+                existing.other_events.push(Revision::of_event(&event));
+            }
+            true
+        })?;
+    }
+    Ok(existing)
+}
