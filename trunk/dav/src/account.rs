@@ -1,6 +1,6 @@
 //! Creates accounts: ordinary grants whose password only DAV accepts.
 
-use crate::groupware::{ADDRESS_BOOK_PATH, CALENDAR_PATH};
+use crate::groupware::default_paths;
 use crate::{Dav, ROOT, webdav};
 use rhizome_api::app::{Access, GrantRequest};
 use rhizome_api::dav::{DavAccount, DavAddRequest};
@@ -45,12 +45,13 @@ pub(crate) async fn add(caller: &Caller, request: DavAddRequest) -> Result<DavAc
     }
     let password = node.state::<Apps>().admit_dav(grant, &caller.person()?.id())?;
     let path = if contacts || calendars { ROOT.to_owned() } else { webdav::url_path(&folders) };
+    let [address_book, calendar] = default_paths(&replica);
     Ok(DavAccount {
         url: format!("{origin}{path}"),
         username: name,
         password: Secret(password),
-        contacts_url: contacts.then(|| format!("{origin}{ADDRESS_BOOK_PATH}")),
-        calendar_url: calendars.then(|| format!("{origin}{CALENDAR_PATH}")),
+        contacts_url: contacts.then(|| format!("{origin}{address_book}")),
+        calendar_url: calendars.then(|| format!("{origin}{calendar}")),
     })
 }
 

@@ -40,10 +40,7 @@ use axum::response::{IntoResponse, Response};
 use failure::{Failure, Result};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
 use store::Store;
-use target::Target;
-
-pub(crate) const ADDRESS_BOOK_PATH: &str = "/dav/contacts/default/";
-pub(crate) const CALENDAR_PATH: &str = "/dav/calendars/default/";
+use target::{DEFAULT, Kind, Realm, Target};
 
 const RESOURCE_BYTES_MAX: usize = 10 << 20;
 const XML_BYTES_MAX: usize = 1 << 20;
@@ -52,11 +49,18 @@ const COMPLIANCE: &str = "1, 3, extended-mkcol, addressbook, calendar-access";
 const ALLOW: &str =
     "OPTIONS, GET, HEAD, PUT, DELETE, MOVE, PROPFIND, PROPPATCH, REPORT, MKCOL, MKCALENDAR";
 
+/// The paths of the address book and the default calendar of an identity or space.
+pub(crate) fn default_paths(replica: &rhizome_node::Identity) -> [String; 2] {
+    let realm = Realm::of(replica);
+    [Kind::Contacts, Kind::Events].map(|it| Target::Collection(it, DEFAULT.to_owned()).href(&realm))
+}
+
 /// Answers an authenticated request.
 pub(crate) async fn handle(state: &State, session: &Session, request: Request) -> Response {
     let (head, body) = request.into_parts();
     let response = async {
-        let target = Target::parse(head.uri.path()).ok_or_else(Failure::not_found)?;
+        let realm = Realm::of(session.identity());
+        let target = Target::parse(head.uri.path(), &realm).ok_or_else(Failure::not_found)?;
         let reads = ["OPTIONS", "GET", "HEAD", "PROPFIND", "REPORT"];
         let is_write = !reads.contains(&head.method.as_str());
         if target.kind().is_some_and(|kind| !kind.is_granted(session, is_write)) {
@@ -88,7 +92,9 @@ fn dispatch(
     match (method.as_str(), store, target) {
         ("OPTIONS", ..) => Ok(StatusCode::OK.into_response()),
         ("PROPFIND", ..) => properties::find(session, store, target, headers, body),
-        ("PROPPATCH", ..) => collections::patch(store, target, body),
+        ("PROPPATCH", ..) => {
+            collections::patch(&Realm::of(session.identity()), store, target, body)
+        }
         ("REPORT", ..) => reports::run(session, store, target, body),
         ("MKCALENDAR" | "MKCOL", ..) => collections::create(store, target, method == "MKCOL", body),
         ("GET" | "HEAD", Some(store), Target::Object(_, at)) => objects::get(store, at, headers),

@@ -3,7 +3,9 @@
 
 use super::digest;
 use super::failure::Result;
-use super::resource::{CALENDAR, Document, HREF, Resource, Version, recurrence_id};
+use super::resource::{
+    CALENDAR, CALENDAR_ID, Document, HREF, Resource, StoredCalendar, Version, recurrence_id,
+};
 use super::target::{Kind, Location, is_segment};
 use rhizome_schema::DocPath;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -12,14 +14,14 @@ use std::sync::Arc;
 /// Returns those of the documents that exist.
 pub(super) type Read<'a> = &'a dyn Fn(&[DocPath]) -> Result<Vec<Document>>;
 
-/// A collection id and a UID.
-type Key = (String, String);
+type Uid = String;
 
 pub(super) struct Catalog {
     kind: Kind,
-    keys: HashMap<DocPath, Key>,
-    groups: HashMap<Key, Group>,
-    outdated: BTreeSet<Key>,
+    calendars: Vec<StoredCalendar>,
+    keys: HashMap<DocPath, Uid>,
+    groups: HashMap<Uid, Group>,
+    outdated: BTreeSet<Uid>,
     /// The resources that want each location, sorted. There are several only if devices used one
     /// name concurrently; all but the first then get a prefix.
     claims: BTreeMap<Location, Vec<Arc<Entry>>>,
@@ -42,9 +44,9 @@ pub(super) struct Entry {
 }
 
 impl Catalog {
-    pub fn new(kind: Kind) -> Self {
+    pub fn new(kind: Kind, calendars: Vec<StoredCalendar>) -> Self {
         let (keys, groups, outdated, claims) = Default::default();
-        Self { kind, keys, groups, outdated, claims }
+        Self { kind, calendars, keys, groups, outdated, claims }
     }
 
     /// Notes a changed or deleted document. Call [`Self::settle`] before the next lookup.
@@ -54,7 +56,7 @@ impl Catalog {
             self.outdated.insert(key);
         }
         if let Some(document) = document {
-            let key = (document.collection(self.kind), document.uid().to_owned());
+            let key = document.uid().to_owned();
             self.groups.entry(key.clone()).or_default().paths.push(path.clone());
             self.keys.insert(path.clone(), key.clone());
             self.outdated.insert(key);
@@ -70,10 +72,12 @@ impl Catalog {
             for (at, entry) in group.claims.drain(..) {
                 self.edit(&at, &mut touched, |all| all.retain(|it| !Arc::ptr_eq(it, &entry)));
             }
-            let resources = resources(self.kind, &key.1, read(&group.paths)?);
-            for (at, entry) in resources.iter().filter_map(|it| claim(&key.0, it)) {
-                self.edit(&at, &mut touched, |all| all.push(Arc::clone(&entry)));
-                group.claims.push((at, entry));
+            for (collection, documents) in self.by_collection(read(&group.paths)?) {
+                let resources = resources(self.kind, &key, documents);
+                for (at, entry) in resources.iter().filter_map(|it| claim(&collection, it)) {
+                    self.edit(&at, &mut touched, |all| all.push(Arc::clone(&entry)));
+                    group.claims.push((at, entry));
+                }
             }
             if !group.paths.is_empty() {
                 self.groups.insert(key, group);
@@ -97,16 +101,33 @@ impl Catalog {
 
     /// Where a collection has this UID.
     pub fn find(&self, collection: &str, uid: &str) -> Option<Location> {
-        let group = self.groups.get(&(collection.to_owned(), uid.to_owned()))?;
-        let (wanted, entry) = group.claims.first()?;
+        let claims = &self.groups.get(uid)?.claims;
+        let (wanted, entry) = claims.iter().find(|it| it.0.collection == collection)?;
         located(wanted, self.claims.get(wanted)?)
             .find(|it| Arc::ptr_eq(&it.1, entry))
             .map(|it| it.0)
     }
 
-    /// The ids of the collections that are not empty.
+    /// The ids of the collections that are stored or not empty.
     pub fn collections(&self) -> BTreeSet<&str> {
-        self.claims.keys().map(|at| at.collection.as_str()).collect()
+        let stored = self.calendars.iter().map(|it| it.id.as_str());
+        self.claims.keys().map(|at| at.collection.as_str()).chain(stored).collect()
+    }
+
+    /// Splits the documents of a UID. An imported exception, such as one from an invitation, joins
+    /// its series in another calendar.
+    fn by_collection(&self, documents: Vec<Document>) -> BTreeMap<String, Vec<Document>> {
+        let collection = |it: &Document| it.collection(self.kind, &self.calendars);
+        let series = documents.iter().filter(|it| recurrence_id(&it.fields).is_none());
+        let with_series = BTreeSet::from_iter(series.map(collection));
+        let mut split = BTreeMap::<String, Vec<Document>>::new();
+        for document in documents {
+            let own = collection(&document);
+            let is_stray = document.text(CALENDAR_ID).is_none() && !with_series.contains(&own);
+            let id = with_series.first().filter(|_| is_stray).cloned().unwrap_or(own);
+            split.entry(id).or_default().push(document);
+        }
+        split
     }
 
     fn edit(
@@ -139,7 +160,9 @@ fn located(wanted: &Location, all: &[Arc<Entry>]) -> impl Iterator<Item = (Locat
 /// Unrelated imported items can share a UID such as `1`. A resource has one document per
 /// occurrence, so each further document becomes its own resource, with its id as the UID.
 fn resources(kind: Kind, uid: &str, mut documents: Vec<Document>) -> Vec<Resource> {
-    documents.sort_by_cached_key(|it| (it.text(HREF).is_none(), it.path.id().to_owned()));
+    documents.sort_by_cached_key(|it| {
+        (it.path.id() != uid, it.text(HREF).is_none(), it.path.id().to_owned())
+    });
     let mut seen = BTreeSet::new();
     let (own, others): (Vec<_>, Vec<_>) = documents
         .into_iter()
@@ -150,14 +173,13 @@ fn resources(kind: Kind, uid: &str, mut documents: Vec<Document>) -> Vec<Resourc
 
 fn claim(collection: &str, resource: &Resource) -> Option<(Location, Arc<Entry>)> {
     let Resource { kind, uid, documents } = resource;
-    let text = |name| documents.iter().find_map(|it| it.text(name)).map(str::to_owned);
-    let name = text(HREF).filter(|name| is_segment(name));
-    let name = name.unwrap_or_else(|| digest(uid) + kind.pick(".vcf", ".ics"));
+    let name = documents.iter().find_map(|it| it.text(HREF)).filter(|name| is_segment(name));
+    let name = name.map_or_else(|| digest(uid) + kind.pick(".vcf", ".ics"), str::to_owned);
     let entry = Entry {
         uid: uid.clone(),
         paths: documents.iter().map(|it| it.path.clone()).collect(),
         version: resource.version()?,
-        calendar_name: kind.pick(None, text(CALENDAR)),
+        calendar_name: kind.pick(None, documents.first()?.text(CALENDAR)).map(str::to_owned),
     };
     Some((Location::new(collection, &name), Arc::new(entry)))
 }

@@ -8,7 +8,7 @@ use super::multistatus::Multistatus;
 use super::request::Update;
 use super::resource::Document;
 use super::store::{Locked, Store};
-use super::target::{DEFAULT, Kind, Target};
+use super::target::{DEFAULT, Kind, Realm, Target};
 use super::xml::tag;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
@@ -42,12 +42,18 @@ pub(super) fn create(
     if !updates.iter().all(|it| is_allowed(it) || it.property.name == COMPONENT_SET) {
         return Err(Failure::condition("D:cannot-modify-protected-property"));
     }
-    locked.write(vec![Calendar::new(id, None, None).update(&updates)?.ok_or_else(misplaced)?])?;
+    let mutation = Calendar::new(id, None, None).update(&updates)?.ok_or_else(misplaced)?;
+    save(&mut locked, mutation, &updates)?;
     Ok(StatusCode::CREATED.into_response())
 }
 
 /// Applies all updates or none. Only calendars have writable properties.
-pub(super) fn patch(store: Option<&Store>, target: &Target, body: &[u8]) -> Result<Response> {
+pub(super) fn patch(
+    realm: &Realm,
+    store: Option<&Store>,
+    target: &Target,
+    body: &[u8],
+) -> Result<Response> {
     let updates = Update::parse_all(body, "D:propertyupdate")?;
     if updates.is_empty() {
         return Err(Failure::bad_request("no property to update"));
@@ -65,7 +71,8 @@ pub(super) fn patch(store: Option<&Store>, target: &Target, body: &[u8]) -> Resu
         _ => StatusCode::FAILED_DEPENDENCY,
     };
     let mut response = Multistatus::default();
-    response.properties(&target.href(), &[(status, allowed), (StatusCode::FORBIDDEN, refused)]);
+    response
+        .properties(&target.href(realm), &[(status, allowed), (StatusCode::FORBIDDEN, refused)]);
     Ok(response.finish())
 }
 
@@ -84,12 +91,34 @@ pub(super) fn delete(store: &Store, id: &str, headers: &HeaderMap) -> Result<Res
 
 fn update(store: &Store, id: &str, updates: &[Update]) -> Result<()> {
     let mut locked = store.lock_for_write()?;
-    let old = locked.calendar(id)?.ok_or_else(Failure::not_found)?;
+    let mut calendar = locked.calendar(id)?.ok_or_else(Failure::not_found)?;
     let invalid = || Failure::plain(StatusCode::FORBIDDEN, "the calendar has an invalid id");
-    locked.write(vec![old.update(updates)?.ok_or_else(invalid)?])?;
-    let Some(new) = locked.calendar(id)?.filter(|new| new.name != old.name) else { return Ok(()) };
-    // The console and the export read the calendar's name from each event.
-    rewrite(store, &mut locked, id, &|name, all| placed(all, &new.placement(Kind::Events, name)))
+    let mutation = calendar.update(updates)?.ok_or_else(invalid)?;
+    if let Some(name) = new_name(updates).filter(|it| calendar.name.as_deref() != Some(*it)) {
+        // The console and the export read the name from each event. Events go first, because some
+        // belong to the calendar only by its old name.
+        calendar.name = (!name.trim().is_empty()).then(|| name.to_owned());
+        rewrite(store, &mut locked, id, &|href, documents| {
+            placed(documents, &calendar.placement(Kind::Events, href))
+        })?;
+    }
+    save(&mut locked, mutation, updates)
+}
+
+/// Also stores an imported calendar of the same name, so that it keeps its events and its URL.
+fn save(locked: &mut Locked<'_>, mutation: Mutation, updates: &[Update]) -> Result<()> {
+    if let Some(name) = new_name(updates)
+        && let Some(namesake) = locked.calendar(&super::digest(name))?
+    {
+        locked.write(Vec::from_iter(namesake.preserve()?))?;
+    }
+    locked.write(vec![mutation])
+}
+
+/// The name that `updates` set; empty if they remove it.
+fn new_name(updates: &[Update]) -> Option<&str> {
+    let last = updates.iter().rfind(|it| it.property.name == "D:displayname")?;
+    Some(if last.is_removal { "" } else { &last.property.text })
 }
 
 /// Writes the mutations that `edit` returns for the name and documents of each resource.

@@ -7,7 +7,9 @@ use super::resource::{Document, LONG_TEXTS, ORIGINAL, PLACEMENT, Resource, recur
 use super::target::Kind;
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{FieldOp, Mutation};
-use rhizome_import::{Component, ImportedItem, ResourceError, read_icalendar, read_vcard};
+use rhizome_import::{
+    Component, ImportedItem, LossKind, ResourceError, read_icalendar, read_vcard,
+};
 use rhizome_node::documents::import::value::value;
 use rhizome_schema::{BlobRef, DocPath, FieldPath, Fields, Value};
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,11 +49,7 @@ impl<'a> Upload<'a> {
         };
         let (data, resource) = ("C:valid-calendar-data", "C:valid-calendar-object-resource");
         let text = std::str::from_utf8(body).map_err(|_| invalid(data, "the text is not UTF-8"))?;
-        let read = match kind {
-            Kind::Contacts => read_vcard(body, ""),
-            Kind::Events => read_icalendar(body, ""),
-        };
-        let read = read.map_err(|error| {
+        let read = read(kind, body).map_err(|error| {
             let condition = match error {
                 ResourceError::SeveralObjects => resource,
                 ResourceError::UnsupportedComponent => "C:supported-calendar-component",
@@ -59,6 +57,11 @@ impl<'a> Upload<'a> {
             };
             invalid(condition, &error.to_string())
         })?;
+        for loss in read.items.iter().flat_map(|item| &item.losses) {
+            if let LossKind::Omitted(part) = &loss.what {
+                return Err(invalid(data, part));
+            }
+        }
         let object = Component::parse(text).filter(|it| it.name == kind.pick("VCARD", "VCALENDAR"));
         let object = object.ok_or_else(|| invalid(data, "BEGIN and END lines do not match"))?;
         let uid = read.uid.ok_or_else(|| invalid(resource, "the UID is missing"))?;
@@ -106,7 +109,7 @@ impl<'a> Upload<'a> {
         let path = |id: &str| rhizome_request::document(&format!("{}/{id}", self.kind.documents()));
         let mut document = Document { path: path(item.id.as_str())?, fields: Arc::new(fields) };
         while to.exists(&document.path)? {
-            let scoped = format!("{}/{}", document.collection(self.kind), document.path.id());
+            let scoped = format!("{}/{}", document.collection(self.kind, &[]), document.path.id());
             document.path = path(&digest(scoped))?;
         }
         Ok(document)
@@ -115,7 +118,7 @@ impl<'a> Upload<'a> {
     fn edited(&self, old: &Document, mut fields: Fields) -> Document {
         // A field that the client never received, such as an app's, is not the client's to delete.
         let served = self.outline(old).unwrap_or_default();
-        let served = Upload::parse(self.kind, served.as_bytes()).ok();
+        let served = read(self.kind, served.as_bytes()).ok();
         let served = served.as_ref().and_then(|it| it.items.first());
         for (name, value) in old.fields.iter().filter(|it| it.0 != ORIGINAL) {
             let is_foreign = served.is_some_and(|it| !it.fields.contains_key(name));
@@ -184,6 +187,13 @@ pub(super) fn placed(documents: &[Document], placement: &Fields) -> Result<Vec<M
 
 pub(super) fn field_path(names: Vec<String>) -> Result<FieldPath> {
     FieldPath::new(names).map_err(|error| Failure::bad_request(error.to_string()))
+}
+
+fn read(kind: Kind, body: &[u8]) -> std::result::Result<rhizome_import::Resource, ResourceError> {
+    match kind {
+        Kind::Contacts => read_vcard(body, ""),
+        Kind::Events => read_icalendar(body, ""),
+    }
 }
 
 fn stored_fields(item: &ImportedItem, storage: &mut dyn Storage) -> Result<Fields> {

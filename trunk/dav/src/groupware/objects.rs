@@ -5,7 +5,7 @@ use super::failure::{Failure, Result};
 use super::mapping::{Upload, mutations, placed};
 use super::resource::{Document, PLACEMENT, Resource};
 use super::store::{Locked, Store, Writer};
-use super::target::{Kind, Location, Target};
+use super::target::{Location, Target};
 use super::xml::tag;
 use super::{conditions, digest, header};
 use axum::http::{HeaderMap, StatusCode};
@@ -38,7 +38,7 @@ pub(super) fn put(
         None => locked.catalog().find(&at.collection, &upload.uid),
     };
     if let Some(holder) = conflict {
-        return Err(uid_conflict(kind, &holder));
+        return Err(uid_conflict(store, &holder));
     }
     let old = old.map(|it| it.documents).unwrap_or_default();
     let placement = old.first().map_or_else(|| calendar.placement(kind, &at.name), placement_of);
@@ -64,7 +64,7 @@ pub(super) fn delete(store: &Store, at: &Location, headers: &HeaderMap) -> Resul
 
 /// MOVE. The documents keep their ids and history. It never replaces another resource.
 pub(super) fn relocate(store: &Store, from: &Location, headers: &HeaderMap) -> Result<Response> {
-    let to = match header(headers, "destination").and_then(Target::parse) {
+    let to = match header(headers, "destination").and_then(|it| Target::parse(it, &store.realm)) {
         Some(Target::Object(kind, to)) if kind == store.kind => to,
         _ => return Err(Failure::plain(StatusCode::FORBIDDEN, "invalid destination")),
     };
@@ -76,7 +76,7 @@ pub(super) fn relocate(store: &Store, from: &Location, headers: &HeaderMap) -> R
         return Err(conditions::failed());
     }
     if let Some(holder) = locked.catalog().find(&to.collection, &old.uid).filter(|it| it != from) {
-        return Err(uid_conflict(store.kind, &holder));
+        return Err(uid_conflict(store, &holder));
     }
     remove(&mut locked, from, placed(&old.documents, &placement)?)?;
     Ok(StatusCode::CREATED.into_response())
@@ -115,9 +115,9 @@ fn placement_of(document: &Document) -> Fields {
     PLACEMENT.into_iter().filter_map(field).collect()
 }
 
-fn uid_conflict(kind: Kind, holder: &Location) -> Failure {
+fn uid_conflict(Store { kind, realm, .. }: &Store, holder: &Location) -> Failure {
     let name = kind.pick("CR:no-uid-conflict", "C:no-uid-conflict");
-    Failure::Condition(tag(name, &tag("D:href", &holder.href(kind))))
+    Failure::Condition(tag(name, &tag("D:href", &holder.href(*kind, realm))))
 }
 
 fn etag(etag: &str) -> [(&'static str, String); 1] {

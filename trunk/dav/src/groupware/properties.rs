@@ -7,12 +7,13 @@ use super::multistatus::{Multistatus, Properties};
 use super::request::Selection;
 use super::resource::Version;
 use super::store::{Locked, Store};
-use super::target::{DEFAULT, Kind, Target};
+use super::target::{DEFAULT, Kind, Realm, Target};
 use super::xml::{escape, tag};
 use super::{RESOURCE_BYTES_MAX, header};
 use crate::Session;
 use axum::http::HeaderMap;
 use axum::response::Response;
+use rhizome_handlers::space::Membership;
 
 /// A response that lists the selected properties.
 pub(super) struct Listing<'a> {
@@ -20,6 +21,7 @@ pub(super) struct Listing<'a> {
     selection: &'a Selection,
     /// The properties that every URL has.
     common: Properties<'static>,
+    realm: Realm,
 }
 
 pub(super) fn find(
@@ -38,23 +40,24 @@ pub(super) fn find(
         (None | Some("1" | "infinity"), _) => true,
         _ => return Err(Failure::bad_request("invalid Depth header")),
     };
+    let realm = &Realm::of(session.identity());
     let mut listing = Listing::new(session, store, &selection);
     match (store.map(Store::lock).transpose()?, target) {
         (Some(locked), Target::Object(kind, at)) => {
             let entry = locked.catalog().get(at).ok_or_else(Failure::not_found)?;
-            listing.object(*kind, &target.href(), &entry.version, None)?;
+            listing.object(*kind, &target.href(realm), &entry.version, None)?;
         }
         (Some(locked), Target::Collection(kind, id)) => {
             let calendar = locked.calendar(id)?.ok_or_else(Failure::not_found)?;
-            listing.collection(*kind, &locked, &calendar)?;
+            listing.collection(session, *kind, &locked, &calendar)?;
             for (at, entry) in locked.catalog().list(id).take_while(|_| has_members) {
-                listing.object(*kind, &at.href(*kind), &entry.version, None)?;
+                listing.object(*kind, &at.href(*kind, realm), &entry.version, None)?;
             }
         }
         (Some(locked), Target::Home(kind)) if has_members => {
             listing.container(session, target)?;
             for calendar in locked.calendars()? {
-                listing.collection(*kind, &locked, &calendar)?;
+                listing.collection(session, *kind, &locked, &calendar)?;
             }
         }
         (_, Target::Root) if has_members => {
@@ -70,7 +73,8 @@ pub(super) fn find(
 
 impl<'a> Listing<'a> {
     pub fn new(session: &Session, store: Option<&Store>, selection: &'a Selection) -> Self {
-        let link = |target: Target| tag("D:href", &target.href());
+        let realm = Realm::of(session.identity());
+        let link = |target: Target| tag("D:href", &target.href(&realm));
         let mut privileges = vec!["read", "read-current-user-privilege-set"];
         if store.is_some_and(|store| store.is_writable) {
             privileges.extend(["write", "write-content", "write-properties", "bind", "unbind"]);
@@ -87,7 +91,7 @@ impl<'a> Listing<'a> {
         common.extend(granted(session).map(|kind| {
             (kind.pick("CR:addressbook-home-set", "C:calendar-home-set"), link(Target::Home(kind)))
         }));
-        Self { response: Multistatus::default(), selection, common }
+        Self { response: Multistatus::default(), selection, common, realm }
     }
 
     pub fn object(
@@ -115,19 +119,25 @@ impl<'a> Listing<'a> {
         };
         let properties =
             [("D:resourcetype", format!("<D:collection/>{kind}")), ("D:displayname", escape(name))];
-        self.response.select(&target.href(), self.selection, &properties, &self.common)
+        self.response.select(&target.href(&self.realm), self.selection, &properties, &self.common)
     }
 
-    fn collection(&mut self, kind: Kind, locked: &Locked<'_>, calendar: &Calendar) -> Result<()> {
+    fn collection(
+        &mut self,
+        session: &Session,
+        kind: Kind,
+        locked: &Locked<'_>,
+        calendar: &Calendar,
+    ) -> Result<()> {
         let id = calendar.id.as_str();
-        let unnamed = if id == DEFAULT { kind.pick("Contacts", "Calendar") } else { id };
+        let unnamed = if id == DEFAULT { default_name(session, kind)? } else { id.to_owned() };
         let (token, base) = (locked.log().token(id), kind.pick("CR:addressbook", "C:calendar"));
         let reports =
             [format!("{base}-multiget"), format!("{base}-query"), "D:sync-collection".to_owned()];
         let reports = reports.map(|it| tag("D:supported-report", &tag("D:report", &tag(&it, ""))));
         let mut properties = vec![
             ("D:resourcetype", format!("<D:collection/><{base}/>")),
-            ("D:displayname", escape(calendar.name.as_deref().unwrap_or(unnamed))),
+            ("D:displayname", escape(calendar.name.as_deref().unwrap_or(&unnamed))),
             ("D:supported-report-set", reports.concat()),
             ("D:getetag", format!("\"{token}\"")),
             ("CS:getctag", token.clone()),
@@ -139,13 +149,21 @@ impl<'a> Listing<'a> {
                 properties.push(stored);
             }
         }
-        let href = Target::Collection(kind, id.to_owned()).href();
+        let href = Target::Collection(kind, id.to_owned()).href(&self.realm);
         self.response.select(&href, self.selection, &properties, &self.common)
     }
 }
 
 pub(super) fn content_property(kind: Kind) -> &'static str {
     kind.pick("CR:address-data", "C:calendar-data")
+}
+
+/// Clients list the collections of all accounts together, so a space's have its name.
+fn default_name(session: &Session, kind: Kind) -> Result<String> {
+    if !session.identity().home.is_space() {
+        return Ok(kind.pick("Contacts", "Calendar").to_owned());
+    }
+    Ok(Membership::new(session.context().spaces()?, session.identity().id()).entry()?.name)
 }
 
 fn capabilities(kind: Kind, calendar: &Calendar) -> Properties<'static> {

@@ -50,14 +50,19 @@ pub(super) fn run(
 
 impl Reporter<'_> {
     fn multiget(&mut self, hrefs: &BTreeSet<String>) -> Result<()> {
+        let (realm, locked, mut found) = (&self.store.realm, self.store.lock()?, Vec::new());
         for href in hrefs {
-            let relative = || Target::parse(&(self.target.href() + href));
-            let entry = match Target::parse(href).or_else(relative) {
+            let relative = || Target::parse(&(self.target.href(realm) + href), realm);
+            let entry = match Target::parse(href, realm).or_else(relative) {
                 Some(Target::Object(kind, at)) if kind == self.store.kind => {
-                    self.store.lock()?.catalog().get(&at)
+                    locked.catalog().get(&at)
                 }
                 _ => None,
             };
+            found.push((href, entry));
+        }
+        drop(locked);
+        for (href, entry) in found {
             match self.add(href, entry.as_deref()) {
                 // One unavailable photo must not block the other contacts.
                 Err(Failure::Plain(status @ StatusCode::SERVICE_UNAVAILABLE, _)) => {
@@ -88,11 +93,11 @@ impl Reporter<'_> {
                 continue;
             }
             if matches == self.report.limit {
-                self.listing.response.truncated(&self.target.href());
+                self.listing.response.truncated(&self.target.href(&self.store.realm));
                 break;
             }
             matches += 1;
-            self.add(&at.href(self.store.kind), Some(&entry))?;
+            self.add(&at.href(self.store.kind, &self.store.realm), Some(&entry))?;
         }
         Ok(())
     }
@@ -110,10 +115,10 @@ impl Reporter<'_> {
         let page = Vec::from_iter(page);
         drop(locked);
         for (at, entry) in page {
-            self.add(&at.href(self.store.kind), entry.as_deref())?;
+            self.add(&at.href(self.store.kind, &self.store.realm), entry.as_deref())?;
         }
         if is_truncated {
-            self.listing.response.truncated(&self.target.href());
+            self.listing.response.truncated(&self.target.href(&self.store.realm));
         }
         self.listing.response.sync_token(&next);
         Ok(())

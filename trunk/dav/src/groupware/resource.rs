@@ -37,6 +37,14 @@ pub(super) struct Resource {
     pub documents: Vec<Document>,
 }
 
+/// A document of `calendars`. Of several with one name, the oldest gets the events that name it.
+#[derive(Clone, Eq, Ord, PartialEq, PartialOrd)]
+pub(super) struct StoredCalendar {
+    pub created_ms: u64,
+    pub id: String,
+    pub name: String,
+}
+
 /// What a listing says about a resource's content.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct Version {
@@ -57,10 +65,15 @@ impl Document {
     }
 
     /// The id of its address book or calendar.
-    pub fn collection(&self, kind: Kind) -> String {
+    pub fn collection(&self, kind: Kind, calendars: &[StoredCalendar]) -> String {
         match (kind, self.text(CALENDAR_ID).filter(|id| is_segment(id)), self.text(CALENDAR)) {
             (Kind::Events, Some(id), _) => id.to_owned(),
-            (Kind::Events, None, Some(name)) => digest(name),
+            (Kind::Events, None, Some(name)) => {
+                let derived = digest(name);
+                let own = calendars.iter().find(|it| it.id == derived);
+                let found = own.or_else(|| calendars.iter().find(|it| it.name == name));
+                found.map_or(derived, |it| it.id.clone())
+            }
             _ => DEFAULT.to_owned(),
         }
     }

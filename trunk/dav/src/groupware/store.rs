@@ -6,12 +6,12 @@ mod cache;
 pub(super) use attachments::Writer;
 pub(crate) use cache::State;
 
-use super::calendar::{CALENDARS, Calendar};
+use super::calendar::Calendar;
 use super::catalog::{Catalog, Entry};
 use super::change_log::ChangeLog;
 use super::failure::Result;
 use super::resource::{Document, Resource, Version};
-use super::target::{DEFAULT, Kind, is_segment};
+use super::target::{DEFAULT, Kind, Realm};
 use crate::Session;
 use cache::Cache;
 use rhizome_api::ApiError;
@@ -20,15 +20,14 @@ use rhizome_handlers::write::{Wait, write_own};
 use rhizome_handlers::{EditGuard, Platform};
 use rhizome_identity::Role;
 use rhizome_node::Identity;
-use rhizome_request::walk::Walk;
 use rhizome_request::{DEFAULT_APP, api_error};
 use rhizome_schema::DocPath;
-use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::runtime;
 
 pub(super) struct Store {
     pub kind: Kind,
+    pub realm: Realm,
     /// Whether both the grant and the member's role allow writes.
     pub is_writable: bool,
     replica: Arc<Identity>,
@@ -59,7 +58,8 @@ impl Store {
             let role = replica.handle.look(|it, _| it.control().state().role_of(&it.device()));
             is_writable = runtime.block_on(role).map_err(ApiError::from)? != Some(Role::Reader);
         }
-        Ok(Self { kind, is_writable, cache: state.cache(node, &replica, kind)?, replica, runtime })
+        let (realm, cache) = (Realm::of(session.identity()), state.cache(node, &replica, kind)?);
+        Ok(Self { kind, realm, is_writable, cache, replica, runtime })
     }
 
     pub fn lock(&self) -> Result<Locked<'_>> {
@@ -125,17 +125,7 @@ impl Locked<'_> {
 
     /// All calendars, the default one first.
     pub fn calendars(&self) -> Result<Vec<Calendar>> {
-        let mut ids: BTreeSet<_> =
-            self.catalog().collections().into_iter().map(str::to_owned).collect();
-        if self.store.kind == Kind::Events {
-            let index = self.store.replica.handle.index();
-            let stored = rhizome_request::collection(CALENDARS)?;
-            Walk::new(index, DEFAULT_APP, Some(&stored), None).each(|path, _| {
-                ids.insert(path.id().to_owned());
-                true
-            })?;
-        }
-        let others = ids.iter().map(String::as_str).filter(|id| *id != DEFAULT && is_segment(id));
+        let others = self.catalog().collections().into_iter().filter(|id| *id != DEFAULT);
         [DEFAULT].into_iter().chain(others).filter_map(|id| self.calendar(id).transpose()).collect()
     }
 

@@ -2,6 +2,7 @@
 
 use crate::Session;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use rhizome_node::Identity;
 
 /// The id of the address book, and of the calendar for events that name none.
 pub(super) const DEFAULT: &str = "default";
@@ -33,6 +34,17 @@ pub(super) enum Target {
     Object(Kind, Location),
 }
 
+/// The suffix of a space's home collections. Clients tell collections apart only by URL.
+#[derive(Default)]
+pub(super) struct Realm(String);
+
+impl Realm {
+    pub fn of(replica: &Identity) -> Self {
+        let suffix = || format!("-{}", &super::digest(replica.id().to_string())[..8]);
+        Self(replica.home.is_space().then(suffix).unwrap_or_default())
+    }
+}
+
 impl Kind {
     pub fn pick<T>(self, contacts: T, events: T) -> T {
         if self == Self::Contacts { contacts } else { events }
@@ -58,15 +70,15 @@ impl Location {
         Self { collection: collection.to_owned(), name: name.to_owned() }
     }
 
-    pub fn href(&self, kind: Kind) -> String {
-        let parent = Target::Collection(kind, self.collection.clone()).href();
+    pub fn href(&self, kind: Kind, realm: &Realm) -> String {
+        let parent = Target::Collection(kind, self.collection.clone()).href(realm);
         format!("{parent}{}", utf8_percent_encode(&self.name, ENCODED))
     }
 }
 
 impl Target {
     /// Reads an absolute path or URL.
-    pub fn parse(href: &str) -> Option<Self> {
+    pub fn parse(href: &str, realm: &Realm) -> Option<Self> {
         let path = match href.split_once("://").filter(|_| !href.starts_with('/')) {
             Some((_, rest)) => &rest[rest.find('/')?..],
             None => href,
@@ -78,8 +90,11 @@ impl Target {
         let (kind, rest) = match segments.as_slice() {
             ["dav"] => return Some(Self::Root),
             ["dav", "principal"] => return Some(Self::Principal),
-            ["dav", "contacts", rest @ ..] => (Kind::Contacts, rest),
-            ["dav", "calendars", rest @ ..] => (Kind::Events, rest),
+            ["dav", home, rest @ ..] => match home.strip_suffix(realm.0.as_str())? {
+                "contacts" => (Kind::Contacts, rest),
+                "calendars" => (Kind::Events, rest),
+                _ => return None,
+            },
             _ => return None,
         };
         match rest {
@@ -98,15 +113,15 @@ impl Target {
     }
 
     /// Its path, which needs no escaping in XML.
-    pub fn href(&self) -> String {
+    pub fn href(&self, realm: &Realm) -> String {
         match self {
             Self::Root => "/dav/".to_owned(),
             Self::Principal => "/dav/principal/".to_owned(),
-            Self::Home(kind) => kind.pick("/dav/contacts/", "/dav/calendars/").to_owned(),
+            Self::Home(kind) => format!("/dav/{}{}/", kind.pick("contacts", "calendars"), realm.0),
             Self::Collection(kind, id) => {
-                format!("{}{}/", Self::Home(*kind).href(), utf8_percent_encode(id, ENCODED))
+                format!("{}{}/", Self::Home(*kind).href(realm), utf8_percent_encode(id, ENCODED))
             }
-            Self::Object(kind, location) => location.href(*kind),
+            Self::Object(kind, location) => location.href(*kind, realm),
         }
     }
 }

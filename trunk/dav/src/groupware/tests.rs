@@ -1,3 +1,5 @@
+//! The mapping, catalog, change log and queries, without a pod.
+
 use super::catalog::Catalog;
 use super::change_log::ChangeLog;
 use super::failure::Result;
@@ -5,7 +7,7 @@ use super::fuzz_request;
 use super::mapping::{Storage, Upload, mutations};
 use super::occurrences::{Range, Schedule};
 use super::resource::{Document, Resource};
-use super::target::{Kind, Location, Target};
+use super::target::{Kind, Location, Realm, Target};
 use super::xml::Element;
 use rhizome_doc::Op;
 use rhizome_import::Component;
@@ -98,7 +100,7 @@ fn colliding_names_and_uids_hide_nothing_and_an_update_reads_only_its_own_docume
         document("contacts/b", r#"{"uid": "2", "href": "x.vcf"}"#),
         document("contacts/c", r#"{"uid": "2"}"#),
     ];
-    let mut catalog = Catalog::new(Kind::Contacts);
+    let mut catalog = Catalog::new(Kind::Contacts, Vec::new());
     all.iter().for_each(|it| catalog.note(&it.path, Some(it)));
     let read = |paths: &[DocPath]| -> Result<Vec<Document>> {
         Ok(all.iter().filter(|it| paths.contains(&it.path)).cloned().collect())
@@ -204,11 +206,12 @@ fn malformed_xml_and_paths_are_refused() {
     for xml in [&*nested(33), "<a>", "<a/><a/>", "<x:a/>", "<a>&x;</a>", "<a>&#1;</a>", "<a&b/>"] {
         assert!(Element::parse(xml.as_bytes()).is_err(), "{xml}");
     }
+    let realm = &Realm::default();
     for path in ["calendars/%2e%2e/a", "calendars/a/%0a", "calendars/a/%ff", "contacts/a/b/c"] {
-        assert_eq!(Target::parse(&format!("/dav/{path}")), None, "{path}");
+        assert_eq!(Target::parse(&format!("/dav/{path}"), realm), None, "{path}");
     }
     let odd = Target::Object(Kind::Events, Location::new("a b", "ü/@%<.ics"));
-    assert_eq!(Target::parse(&format!("http://localhost{}", odd.href())), Some(odd));
+    assert_eq!(Target::parse(&format!("http://localhost{}", odd.href(realm)), realm), Some(odd));
 }
 
 #[test]

@@ -20,8 +20,12 @@ impl Drop for Radicale {
 }
 
 fn is_installed(program: &str) -> bool {
-    let found = Command::new(program).arg("--version").output();
-    found.inspect_err(|_| skip(&format!("{program} is not installed"))).is_ok()
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let is_found = std::env::split_paths(&path).any(|dir| dir.join(program).is_file());
+    if !is_found {
+        skip(&format!("{program} is not installed"));
+    }
+    is_found
 }
 
 fn output(command: &mut Command) -> String {
@@ -82,6 +86,9 @@ async fn vdirsyncer_gets_identical_bytes_through_two_pods_and_a_host() {
     discover(&other, &account);
     vdirsyncer(&other, "sync");
     assert_eq!(files(&other), sent);
+    if !is_long() {
+        return;
+    }
 
     fs::write(other.join(zoe), CARD).unwrap();
     fs::remove_file(other.join(unix)).unwrap();

@@ -1,6 +1,6 @@
 //! Edits on several devices, and in spaces.
 
-use super::{Account, BOOK, CARD, CHOIR, FAMILY, SERIES, ZOE, card_with_photo, documents, photo};
+use super::{Account, BOOK, CARD, FAMILY, SERIES, ZOE, card_with_photo, documents, photo};
 use crate::spaces::{admit, eventually, person, run, trip};
 use crate::support::{World, agree, laptop_and_phone};
 use rhizome_api::DataSave;
@@ -52,12 +52,17 @@ async fn a_family_shares_a_calendar_in_a_space() {
     run(&kid, &format!("space join {}", invite["link"].as_str().unwrap()));
     let [anas, bens, kids] =
         [&ana, &ben, &kid].map(|pod| Account::add(pod, "--calendars --space Trip"));
-    anas.create_family_calendar();
-    bens.receives(CHOIR, &[SERIES]).await;
-    bens.list("/dav/calendars/").has(">Family<");
+    // Clients tell calendars apart by URL and name, so a space has its own.
+    let home = anas.list("/dav/").texts("href").remove(2);
+    anas.list("/dav/calendars/").is(404);
+    let (family, choir) = (&format!("{home}family/"), &format!("{home}family/choir.ics"));
+    anas.send("MKCALENDAR", family, &[], "").is(201);
+    anas.put(choir, SERIES).is(201);
+    bens.receives(choir, &[SERIES]).await;
+    bens.list(&home).has(">Trip<").has(family);
     let edited = SERIES.replace("Concert", "Gala");
-    let etag = bens.put(CHOIR, &edited).is(204).etag;
-    assert_eq!(anas.receives(CHOIR, &[&edited]).await.etag, etag);
+    let etag = bens.put(choir, &edited).is(204).etag;
+    assert_eq!(anas.receives(choir, &[&edited]).await.etag, etag);
 
     let events = documents(&ana, "events --space Trip");
     let gala = events.iter().find(|it| it["fields"]["title"] == "Gala").unwrap();
@@ -65,11 +70,11 @@ async fn a_family_shares_a_calendar_in_a_space() {
         &ana,
         &format!("data update {} location=Hall --space Trip", gala["path"].as_str().unwrap()),
     );
-    kids.receives(CHOIR, &["LOCATION:Hall", "SUMMARY:Gala", "X-VOICE:alto"]).await;
-    kids.delete(CHOIR).is(403);
+    kids.receives(choir, &["LOCATION:Hall", "SUMMARY:Gala", "X-VOICE:alto"]).await;
+    kids.delete(choir).is(403);
     let privileges = "<prop><current-user-privilege-set/></prop>";
     let may_write =
-        |it: &Account| it.xml("PROPFIND", FAMILY, "propfind", privileges).body.contains("D:write");
+        |it: &Account| it.xml("PROPFIND", family, "propfind", privileges).body.contains("D:write");
     assert_eq!([&bens, &kids].map(may_write), [true, false]);
 
     // A personal account sees a space only through a bound collection.

@@ -28,6 +28,8 @@ async fn refused_requests_get_their_status_and_store_nothing() {
     for malformed in ["", "hello", &cut, &anonymous, &CARD.repeat(2), SERIES] {
         dav.put(&other, malformed).is(403).has("valid-address-data");
     }
+    dav.put(ZOE, &CARD.replace("NOTE:", "no colon ")).is(403).has("invalid line");
+    dav.put(CHOIR, &SERIES.replace("20270104T180000Z", "banana")).is(403).has("invalid start");
     dav.put(CHOIR, CARD).is(403);
     dav.put(CHOIR, &SERIES.replace("END:VCALENDAR", "")).is(403).has("valid-calendar-data");
     dav.put(CHOIR, &SERIES.replacen("UID:", "UID:x", 1)).is(403).has("calendar-object-resource");
@@ -130,4 +132,36 @@ async fn imports_and_clients_share_documents_and_tokens_survive_a_restart() {
     dav.get(&third.texts("href")[0]).has("FN:Noor").has("UID:new");
     run(&pod, "doctor --rebuild");
     assert!(dav.sync(BOOK, &third.token()).is(207).texts("href").is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn documents_from_elsewhere_join_their_calendar_and_series() {
+    let world = World::new();
+    let pod = lone_laptop(&world).await;
+    let dav = Account::add(&pod, "--contacts --calendars");
+    dav.create_family_calendar();
+    let at = serde_json::json!({ "$timestamp": "2027-01-18T18:00:00Z" });
+    for name in ["Family", "Work"] {
+        let fields = serde_json::json!({ "calendar": name, "start": at });
+        pod.set(&format!("events/{name}"), fields).await;
+    }
+    let uid = "choir-0123456789abcdef";
+    let late = serde_json::json!({ "uid": uid, "recurrenceId": at, "start": at, "title": "Late" });
+    pod.set("events/invitation", late).await;
+    dav.get(CHOIR).has("SUMMARY:Choir").has("SUMMARY:Late");
+    let sizes = || {
+        let calendars = dav.list("/dav/calendars/").texts("href");
+        Vec::from_iter(calendars[1..].iter().map(|it| dav.list(it).texts("href").len() - 1))
+    };
+    assert_eq!(sizes(), [0, 1, 2]);
+    // A renamed calendar keeps its events, and takes none from its new namesake.
+    let name = "<set><prop><displayname>Work</displayname></prop></set>";
+    dav.xml("PROPPATCH", FAMILY, "propertyupdate", name).has("200 OK");
+    assert_eq!(sizes(), [0, 1, 2]);
+
+    run(&pod, "data set contacts/b name=Noor");
+    run(&pod, "data set contacts/a name=Copy uid=b");
+    let cards: String =
+        dav.sync(BOOK, "").texts("href").iter().map(|it| dav.get(it).body).collect();
+    assert!(cards.contains("UID:a") && cards.contains("UID:b"), "{cards}");
 }

@@ -1,11 +1,12 @@
 //! Keeps a catalog and its change log in step with a replica.
 
 use super::Store;
+use crate::groupware::calendar::CALENDARS;
 use crate::groupware::catalog::Catalog;
 use crate::groupware::change_log::ChangeLog;
 use crate::groupware::failure::Result;
-use crate::groupware::resource::Document;
-use crate::groupware::target::Kind;
+use crate::groupware::resource::{Document, StoredCalendar, text};
+use crate::groupware::target::{Kind, is_segment};
 use rhizome_handlers::Platform;
 use rhizome_home::blocking::lock;
 use rhizome_node::listeners::changes::Changes;
@@ -34,6 +35,7 @@ pub(super) struct Cache {
     log_file: PathBuf,
     collection: CollectionPath,
     changes: Changes,
+    calendars: Vec<StoredCalendar>,
     /// False after a refresh failed halfway.
     is_intact: bool,
 }
@@ -74,21 +76,25 @@ impl Cache {
             ChangeLog::new(&replica.tick().entropy)
         });
         let changes = Changes::open(replica, DEFAULT_APP, collection.clone(), Arc::default());
-        let catalog = Catalog::new(kind);
-        Ok(Self { catalog, log, log_file, collection, changes, is_intact: false })
+        let (catalog, calendars) = (Catalog::new(kind, Vec::new()), Vec::new());
+        Ok(Self { catalog, log, log_file, collection, changes, calendars, is_intact: false })
     }
 
-    /// Applies the changes since the last call. The first call scans the collection.
+    /// Applies the changes since the last call. It scans the collection at first, and after a
+    /// calendar was added, renamed or deleted.
     pub fn refresh(&mut self, store: &Store) -> Result<()> {
         let (was_intact, mut touched) = (std::mem::take(&mut self.is_intact), BTreeSet::new());
-        if let Some(changed) = self.changes.take().filter(|_| was_intact) {
+        let before = std::mem::replace(&mut self.calendars, stored_calendars(store)?);
+        if let Some(changed) =
+            self.changes.take().filter(|_| was_intact && before == self.calendars)
+        {
             for (path, now) in changed {
                 let fields = now.map(|it| Arc::clone(&it.fields));
                 let document = fields.map(|fields| Document { path: path.clone(), fields });
                 self.catalog.note(&path, document.as_ref());
             }
         } else {
-            self.catalog = Catalog::new(store.kind);
+            self.catalog = Catalog::new(store.kind, self.calendars.clone());
             let snapshot = self.changes.snapshot();
             Walk::new(&snapshot, DEFAULT_APP, Some(&self.collection), None).each(|path, it| {
                 let document = it.value.map(|fields| Document { path: path.clone(), fields });
@@ -117,4 +123,20 @@ impl Cache {
         let file = std::fs::OpenOptions::new().create(true).append(true).open(&self.log_file);
         file?.write_all(lines.as_bytes())
     }
+}
+
+fn stored_calendars(store: &Store) -> Result<Vec<StoredCalendar>> {
+    let mut calendars = Vec::new();
+    if store.kind == Kind::Events {
+        let (index, all) = (store.replica.handle.index(), rhizome_request::collection(CALENDARS)?);
+        Walk::new(index, DEFAULT_APP, Some(&all), None).each(|path, record| {
+            let name = record.value.as_deref().and_then(|it| text(it, "name")).unwrap_or_default();
+            let (id, name) = (path.id().to_owned(), name.to_owned());
+            calendars.push(StoredCalendar { created_ms: record.created_ms, id, name });
+            true
+        })?;
+    }
+    calendars.retain(|it| is_segment(&it.id));
+    calendars.sort_unstable();
+    Ok(calendars)
 }
