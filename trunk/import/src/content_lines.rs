@@ -70,7 +70,7 @@ impl Line {
         }
     }
 
-    fn parse(text: &str) -> Option<Self> {
+    pub(crate) fn parse(text: &str) -> Option<Self> {
         let line: Contentline = text.parse().ok()?;
         let parameters = line.params().iter().map(|it| {
             (
