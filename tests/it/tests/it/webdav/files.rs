@@ -97,13 +97,14 @@ async fn refused_requests_change_nothing_and_deleted_files_can_be_restored() {
     laptop.files.loses("dir/a.html").await;
     laptop.folder(&["restore", laptop.files.path("dir/a.html").to_str().unwrap()]);
     assert_eq!(account.expect("GET dir/a.html", 200).await.body, "0123456789");
-}
 
-async fn refusals(account: &Account) {
     for metadata in [".DS_Store", "._a.txt", ".~lock.a.odt%23"] {
         account.expect(&format!("PUT {metadata}"), 201).await;
         account.expect(&format!("DELETE {metadata}"), 204).await;
     }
+}
+
+async fn refusals(account: &Account) {
     for line in [
         "PUT .rhizomeignore",
         "MKCOL .git",
