@@ -51,7 +51,11 @@ async fn refused_requests_get_their_status_and_store_nothing() {
     dav.xml("PROPFIND", BOOK, "propfind", &("<a>".repeat(32) + &"</a>".repeat(32))).is(400);
     dav.sync(BOOK, "urn:unknown").is(403).has("valid-sync-token");
     assert_eq!(stored(), before);
+    check_occurrence_limit(&dav);
+    check_racing_writes(&dav, &etag);
+}
 
+fn check_occurrence_limit(dav: &Account) {
     // The series ends in January, but too late to find that out.
     dav.put(CHOIR, &SERIES.replace("WEEKLY", "MINUTELY;COUNT=10001")).is(204);
     let june = "start='20270601T000000Z' end='20270602T000000Z'";
@@ -68,7 +72,9 @@ async fn refused_requests_get_their_status_and_store_nothing() {
     query(&expand).is(403).has("max-instances");
     dav.put(CHOIR, &SERIES.replace("WEEKLY", "MINUTELY;COUNT=10000")).is(204);
     assert!(query(&expand).is(207).texts("href").is_empty());
+}
 
+fn check_racing_writes(dav: &Account, etag: &str) {
     let condition = format!("If-Match: {etag}");
     let race = |n: &str| dav.send("PUT", ZOE, &[&condition], &CARD.replace("111", n)).status;
     let mut statuses = std::thread::scope(|scope| {
