@@ -1,7 +1,7 @@
 //! Imports generated sources at a usual size and at ten times that. A long run prints the times
 //! and the pod's peak memory, and checks the memory; a default run uses a hundredth of the items.
 
-use crate::support::{Node, World, is_long, lone_laptop, rhizome};
+use crate::support::{Node, World, binary, is_long, lone_laptop, rhizome};
 use serde_json::Value;
 use std::fs;
 use std::io::{Cursor, Write};
@@ -87,7 +87,8 @@ fn measure(world: &World, pod: &Node, name: &str, count: u64) -> u64 {
     assert_eq!(reports.last().unwrap().unwrap()["data"]["imported"], count, "{name}");
     let memory = |name| crate::import_limits::counter(pod, "status", name) * 1024;
     // The mapped code of a debug build alone takes about half of the limit.
-    let code = if cfg!(debug_assertions) { memory("RssFile:") } else { 0 };
+    let is_debug = binary().ends_with("debug/rhizome");
+    let code = if is_debug { memory("RssFile:") } else { 0 };
     let peak = memory("VmHWM:") - code;
     println!("{name}: {count} items, {took:.1?}, peak memory {} MB", peak / 1_000_000);
     peak
