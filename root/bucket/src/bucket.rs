@@ -20,6 +20,9 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(15);
 const PARALLEL_READS: usize = 16;
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
+/// Attempts at a write that the server refuses although its condition holds.
+const CONFLICT_ATTEMPTS: u32 = 3;
+
 /// Requests have their own threads, so they finish even if every thread of the caller is blocked.
 static RUNTIME: LazyLock<Runtime> = LazyLock::new(|| {
     let built = Builder::new_multi_thread().thread_name("bucket").enable_all().build();
@@ -137,7 +140,7 @@ impl Bucket {
         let mut deletions = self.store.delete_stream(paths.boxed());
         wait(async move {
             while let Some(deleted) = deletions.next().await {
-                if !matches!(deleted, Err(Error::NotFound { .. })) {
+                if !deleted.as_ref().is_err_and(is_absent) {
                     deleted.map_err(concise)?;
                 }
             }
@@ -170,23 +173,49 @@ impl Bucket {
         stored: &Bytes,
         mode: PutMode,
     ) -> io::Result<Option<Version>> {
-        count("put");
-        match self.store.put_opts(path, stored.clone().into(), mode.into()).await {
-            Ok(written) => version(written.e_tag).map(Some),
-            // An earlier attempt may have succeeded without a response.
-            Err(Error::AlreadyExists { .. } | Error::Precondition { .. }) => {
-                let found = fetch(Arc::clone(&self.store), path.clone()).await?;
-                Ok(found.filter(|(found, _)| found == stored).map(|(_, version)| version))
+        for attempt in 0..CONFLICT_ATTEMPTS {
+            if attempt > 0 {
+                tokio::time::sleep(RETRY_PAUSE).await;
             }
-            Err(error) => Err(concise(error)),
+            count("put");
+            match self.store.put_opts(path, stored.clone().into(), mode.clone().into()).await {
+                Ok(written) => return version(written.e_tag).map(Some),
+                Err(Error::AlreadyExists { .. } | Error::Precondition { .. }) => {}
+                Err(error) => return Err(concise(error)),
+            }
+            match fetch(Arc::clone(&self.store), path.clone()).await? {
+                // An earlier attempt may have succeeded without a response.
+                Some((found, version)) if found == stored => return Ok(Some(version)),
+                // S3 also reports a conflict while another request for the key is in flight.
+                found if is_satisfied(&mode, found.as_ref().map(|(_, version)| version)) => {}
+                _ => return Ok(None),
+            }
         }
+        Err(io::Error::other(format!("the server keeps reporting a conflict for {path}")))
     }
+}
+
+/// Whether a write's condition holds for the stored version.
+fn is_satisfied(mode: &PutMode, stored: Option<&Version>) -> bool {
+    match mode {
+        PutMode::Overwrite => true,
+        PutMode::Create => stored.is_none(),
+        PutMode::Update(expected) => expected.e_tag.as_ref() == stored.map(|version| &version.0),
+    }
+}
+
+/// A missing bucket and a proxy before a restarting server also respond with 404. The client
+/// exposes the response only as text.
+fn is_absent(error: &Error) -> bool {
+    let Error::NotFound { source, .. } = error else { return false };
+    let text = source.to_string();
+    !text.contains("404 Not Found") || text.contains("<Code>NoSuchKey</Code>")
 }
 
 async fn fetch(store: Arc<dyn ObjectStore>, path: Path) -> io::Result<Option<(Bytes, Version)>> {
     count("get");
     let found = match store.get(&path).await {
-        Err(Error::NotFound { .. }) => return Ok(None),
+        Err(error) if is_absent(&error) => return Ok(None),
         found => found.map_err(concise)?,
     };
     let version = version(found.meta.e_tag.clone())?;
