@@ -76,13 +76,17 @@ export class Minio {
 }
 
 /**
- * An HTTP proxy for MinIO. `fault(request)` may change the headers, or return 'refuse' or 'lose'
- * (forward the request, but respond with an error).
+ * An HTTP proxy for MinIO. `fault(request)` may change the headers, or return 'refuse', 'lose'
+ * (forward the request, but respond with an error), or the `status` and S3 `code` of an error.
  */
 export async function proxy(t, minio) {
   const server = createServer((incoming, response) => {
     const fault = server.fault?.(incoming);
     if (fault === 'refuse') return response.writeHead(403).end();
+    if (fault?.status) {
+      const body = fault.code && `<Error><Code>${fault.code}</Code><Message>injected</Message></Error>`;
+      return incoming.resume().on('end', () => response.writeHead(fault.status).end(body));
+    }
     const { method, headers } = incoming;
     const forwarded = request(minio.url + incoming.url, { method, headers, agent: false }, (reply) => {
       if (fault === 'lose') reply.resume().on('end', () => response.writeHead(503).end());

@@ -24,7 +24,7 @@ static BUCKET_READS: Semaphore = Semaphore::const_new(32);
 
 pub(crate) async fn ipfs(State(node): State<Node>, parts: Parts) -> Result<Response, Rejection> {
     let request = ContentRequest::parse(&parts)?;
-    let site = request.root.and_then(|root| catalog::holding(&node, &root));
+    let site = request.root.map_or(Ok(None), |root| catalog::try_holding(&node, &root))?;
     let content: Arc<dyn Content> = if site.is_none() && parts.headers.contains_key(AUTHORIZATION) {
         let tenant = tokens::authenticate(&node, &parts.headers).await?;
         Arc::new(Private { node, tenant })
@@ -36,7 +36,7 @@ pub(crate) async fn ipfs(State(node): State<Node>, parts: Parts) -> Result<Respo
 
 pub(crate) async fn ipns(State(node): State<Node>, parts: Parts) -> Result<Response, Rejection> {
     let request = NameRequest::parse(&parts)?;
-    let site = catalog::by_key(&node, &request.name);
+    let site = catalog::try_by_key(&node, &request.name)?;
     trustless::serve_name(&request, site.as_ref().map(|site| &site.record[..]))
 }
 
@@ -65,7 +65,8 @@ impl Content for Published {
 
     async fn charge(&self, bytes: u64) -> Result<(), Rejection> {
         // A takedown also ends downloads in progress.
-        let site = self.site.as_ref().and_then(|site| catalog::get(&self.node, &site.name));
+        let site =
+            self.site.as_ref().map_or(Ok(None), |site| catalog::try_get(&self.node, &site.name))?;
         let site =
             site.ok_or_else(|| Rejection::new(StatusCode::GONE, "the site is unpublished"))?;
         catalog::count_served(&self.node, &site.name, bytes);

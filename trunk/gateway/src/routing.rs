@@ -34,11 +34,11 @@ async fn providers(
     State(node): State<Node>,
     Path(cid): Path<String>,
     headers: HeaderMap,
-) -> Response {
-    let site = cid.parse().ok().and_then(|cid| catalog::holding(&node, &cid));
+) -> Result<Response, Rejection> {
+    let site = cid.parse().map_or(Ok(None), |cid| catalog::try_holding(&node, &cid))?;
     let found =
         site.iter().flat_map(|site| mirrors::providers(&node, site).into_iter().chain(host(&node)));
-    listing("Providers", found, &headers)
+    Ok(listing("Providers", found, &headers))
 }
 
 async fn peers(State(node): State<Node>, Path(id): Path<String>, headers: HeaderMap) -> Response {
@@ -76,7 +76,7 @@ async fn get_record(
     State(node): State<Node>,
     Path(name): Path<String>,
 ) -> Result<Response, Rejection> {
-    let site = catalog::by_key(&node, &name.parse()?);
+    let site = catalog::try_by_key(&node, &name.parse()?)?;
     site.and_then(|site| trustless::record_response(&site.key, &site.record))
         .ok_or_else(|| Rejection::new(StatusCode::OK, "no valid record for this name"))
 }
@@ -89,7 +89,7 @@ async fn put_record(
 ) -> Result<(), Rejection> {
     let name = name.parse()?;
     let record = Record::verify(&name, &body)?;
-    let site = catalog::by_key(&node, &name).ok_or_else(|| {
+    let site = catalog::try_by_key(&node, &name)?.ok_or_else(|| {
         Rejection::new(StatusCode::FORBIDDEN, "this host stores records only for its own sites")
     })?;
     if record != Record::verify(&name, &site.record)? {

@@ -86,7 +86,7 @@ async fn watch(State(node): State<Node>, headers: HeaderMap, body: Body) -> Repl
         (catalog::changes(&node), activity(&node, &name).roster.subscribe());
     let deadline = Instant::now() + LONG_POLL;
     loop {
-        let site = catalog::get(&node, &name).filter(|site| roster.belongs_to(site));
+        let site = catalog::try_get(&node, &name)?.filter(|site| roster.belongs_to(site));
         let current = Publication::new(site.as_ref().map(|site| &site.record[..]));
         let is_removed = site.is_some_and(|site| {
             !roster::cached(&node, &site).mirrors.iter().any(|other| other.id == mirror.id)

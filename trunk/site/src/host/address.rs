@@ -23,7 +23,7 @@ pub fn is_site_host(node: &Node, host: &str) -> bool {
         node.has_domain(domain) || own_addresses(node).any(|own| own.host() == Some(domain))
     };
     let exists = || {
-        let rows = catalog::rows(node).unwrap_or_default();
+        let rows = catalog::last_known(node);
         rows.get(name).is_some_and(|row| is_below(&row.entry, parent))
     };
     node.options().host

@@ -8,8 +8,8 @@ use super::site::Site;
 use super::store::{self, Store};
 use super::{account, address};
 use crate::protocol::Status;
-use rhizome_api::ApiError;
 use rhizome_api::site::SiteState;
+use rhizome_api::{ApiError, Problem};
 use rhizome_home::blocking::block_in_place;
 use rhizome_home::clock;
 use rhizome_host::records;
@@ -65,12 +65,51 @@ pub fn get(node: &Node, name: &str) -> Option<Arc<Site>> {
 /// The served site with this IPNS name.
 #[must_use]
 pub fn by_key(node: &Node, key: &Name) -> Option<Arc<Site>> {
-    find(node, |site| site.key == *key)
+    try_by_key(node, key).ok()?
 }
 
 /// A served site whose current version contains this block.
 #[must_use]
 pub fn holding(node: &Node, cid: &Cid) -> Option<Arc<Site>> {
+    try_holding(node, cid).ok()?
+}
+
+/// Like [`get`], for callers that act on a site's absence.
+///
+/// # Errors
+///
+/// Fails if the storage is unavailable, or the site is published but unreadable.
+pub fn try_get(node: &Node, name: &str) -> Result<Option<Arc<Site>>, ApiError> {
+    let row = rows(node)?.get(name).cloned();
+    if let Some(site) = row.as_ref().and_then(|row| row.live(node)) {
+        return Ok(Some(site));
+    }
+    let entry = match row {
+        Some(row) => Some(row.entry.clone()),
+        // The view omits a site whose entry could not be read.
+        None => Store { node, name }.entry()?,
+    };
+    if entry.is_some_and(|entry| state(node, &entry) == SiteState::Published) {
+        return Err(ApiError::new(Problem::ABORTED, format!("cannot load the site {name}")));
+    }
+    Ok(None)
+}
+
+/// Like [`by_key`].
+///
+/// # Errors
+///
+/// Fails if the storage is unavailable.
+pub fn try_by_key(node: &Node, key: &Name) -> Result<Option<Arc<Site>>, ApiError> {
+    find(node, |site| site.key == *key)
+}
+
+/// Like [`holding`].
+///
+/// # Errors
+///
+/// Fails if the storage is unavailable.
+pub fn try_holding(node: &Node, cid: &Cid) -> Result<Option<Arc<Site>>, ApiError> {
     find(node, |site| site.blocks.contains_key(cid))
 }
 
@@ -94,10 +133,10 @@ pub fn count_served(node: &Node, name: &str, bytes: u64) {
     }
 }
 
-fn find(node: &Node, is_match: impl Fn(&Site) -> bool) -> Option<Arc<Site>> {
-    let rows = rows(node).ok()?;
+fn find(node: &Node, is_match: impl Fn(&Site) -> bool) -> Result<Option<Arc<Site>>, ApiError> {
+    let rows = rows(node)?;
     let mut matches = rows.values().filter(|row| row.site.as_deref().is_some_and(&is_match));
-    matches.find_map(|row| row.live(node))
+    Ok(matches.find_map(|row| row.live(node)))
 }
 
 impl Row {
@@ -130,6 +169,12 @@ pub(super) fn status(node: &Node, name: &str, entry: &Entry) -> Status {
 pub(super) fn rows(node: &Node) -> Result<Rows, ApiError> {
     let catalog = node.state::<Catalog>();
     catalog.younger_than(STALE_AFTER).map_or_else(|| refresh(node, STALE_AFTER), Ok)
+}
+
+/// Like [`rows`], but falls back to the previous view. Only for routing, not for serving.
+pub(super) fn last_known(node: &Node) -> Rows {
+    let previous = || node.state::<Catalog>().younger_than(Duration::MAX);
+    rows(node).ok().or_else(previous).unwrap_or_default()
 }
 
 /// Like [`rows`], including every change that has been announced.
