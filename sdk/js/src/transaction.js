@@ -7,8 +7,11 @@ import { Document } from './document.js';
 import { during } from './during.js';
 import { RhizomeError, wentOver } from './error.js';
 import { opaque } from './opaque.js';
+import { adopt } from './thenable.js';
 
 const ATTEMPTS = 5;
+
+const broken = () => RhizomeError.invalid('transaction(): the callback returned a broken promise');
 
 /** Reads, then writes. */
 export class Transaction extends Writes {
@@ -50,7 +53,7 @@ export class Transaction extends Writes {
   /** @private Calls `update` with it; whatever is written after that has ended is refused. */
   async _run(update) {
     try {
-      const result = await update(this);
+      const result = await adopt(update(this), broken);
       // It would succeed without what is written once that has come.
       if (this.#reading > 0) throw RhizomeError.invalid('transaction(): the callback returned during a read; await every get()');
       return result;

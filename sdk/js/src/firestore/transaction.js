@@ -5,6 +5,7 @@ import { during } from '../during.js';
 import { wentOver } from '../error.js';
 import { opaque } from '../opaque.js';
 import { hasSameFields } from '../results.js';
+import { adopt, isThenable } from '../thenable.js';
 import { FirestoreError, invalid, mustBe, reworded } from './error.js';
 import { withLiving } from './instance.js';
 import { catchUp, readConfirmed } from './reading.js';
@@ -19,6 +20,8 @@ const PASSING = ['aborted', 'failed-precondition'];
 
 /** How often one attempt commits again after concurrent writes that changed no value. */
 const RECOMMITS_MAX = 3;
+
+const notPromise = () => invalid('runTransaction(): updateFunction must return a Promise');
 
 const isUnchanged = (before, now) => (before && now ? hasSameFields(before, now) : before === now);
 
@@ -120,8 +123,8 @@ async function run(db, update, maxAttempts) {
     try {
       const updating = update(transaction);
       // What it writes once it has read would come too late.
-      if (typeof updating?.then !== 'function') throw invalid('runTransaction(): updateFunction must return a Promise');
-      const result = await updating;
+      if (!isThenable(updating)) throw notPromise();
+      const result = await adopt(updating, notPromise);
       await during('runTransaction', () => transaction._commit(source));
       return result;
     } catch (error) {

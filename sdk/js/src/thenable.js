@@ -1,0 +1,17 @@
+// Guards against objects that look like a promise but can never settle.
+
+/** @type {(value: unknown) => value is PromiseLike<unknown>} */
+export const isThenable = (value) => typeof Object(value).then === 'function';
+
+/**
+ * Like `Promise.resolve`, but rejects if `then` neither takes a callback nor returns a promise.
+ * @param {unknown} value
+ * @param {() => Error} broken
+ */
+export function adopt(value, broken) {
+  if (value instanceof Promise || !isThenable(value)) return Promise.resolve(value);
+  return new Promise((resolve, reject) => {
+    const chained = value.then(resolve, reject);
+    if (value.then.length === 0 && !isThenable(chained)) reject(broken());
+  });
+}
