@@ -119,6 +119,12 @@ export class Rhizome {
   pendingAttachments(): Promise<number>;
   /** Drops all earlier versions, on a device that is not linked; resolves with how many bytes that gave back. */
   forgetHistory(): Promise<number>;
+  /**
+   * Closes the pod and deletes this device's copy, with its keys and spaces. Rejects and stays open
+   * with `failed-precondition` if data exists only here, unless `force` is set, and with `aborted`
+   * if the pod is in use.
+   */
+  erase(options?: { force?: boolean }): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -13,6 +13,10 @@ export class OpenPod {
   #seat;
   /** Edits of texts and lists that are under way. */
   #edits = new Set();
+  /** Request counts and a barrier, so that `erase.js` misses no concurrent write. */
+  _started = 0;
+  _finished = 0;
+  _isErased = false;
 
   /** @private `seat` is the replica here, or the way to the tab that has it. */
   constructor(seat) {
@@ -21,9 +25,17 @@ export class OpenPod {
 
   /** Answers a request of the local API (`docs/format/local-api.md`), given as JSON. */
   async ask(method, request) {
-    const { data, error } = parse(await this.#seat.ask(method, request));
-    if (error) throw new RhizomeError(error);
-    return data;
+    if (this._isErased) {
+      throw RhizomeError.precondition('cannot run the request: the pod was closed');
+    }
+    this._started += 1;
+    try {
+      const { data, error } = parse(await this.#seat.ask(method, request));
+      if (error) throw new RhizomeError(error);
+      return data;
+    } finally {
+      this._finished += 1;
+    }
   }
 
   /**

@@ -6,7 +6,7 @@ import { RhizomeError } from './error.js';
 
 export const isNode = Boolean(globalThis.process?.versions?.node);
 
-/** `openSeat(name)`, `erase(name)` and `replicaSource()`, as they are here. */
+/** `openSeat(name)`, `storageOf(name)`, `erase(name)` and `replicaSource()`, as they are here. */
 export function platform() {
   return isNode ? import('./platform/node.js') : import('./platform/browser.js').catch(unloaded);
 }

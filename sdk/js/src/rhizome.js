@@ -3,6 +3,8 @@
 import { nameOf } from './arguments.js';
 import { downloadAttachment, uploadAttachment } from './attachments.js';
 import { Database } from './database.js';
+import { during } from './during.js';
+import { erase } from './erase.js';
 import { RhizomeError } from './error.js';
 import { Files } from './files/files.js';
 import { OpenPod } from './open-pod.js';
@@ -14,6 +16,7 @@ import { reduce } from './views/reduce.js';
 export class Rhizome extends OpenPod {
   #spaces = new Spaces(this);
   #files = new Files(this);
+  #storage;
 
   /** Files in synced folders. */
   get files() {
@@ -31,8 +34,7 @@ export class Rhizome extends OpenPod {
    * the program.
    */
   static async open(name) {
-    const { openSeat } = await platform();
-    return new Rhizome(await openSeat(name));
+    return Rhizome.#open(name);
   }
 
   /**
@@ -42,8 +44,19 @@ export class Rhizome extends OpenPod {
    * the pod held before is there as well when this resolves.
    */
   static async join(name, { code, as, address, showDigits, onApproved, signal }) {
-    const { openSeat } = await platform();
-    return new Rhizome(await openSeat(name, { code, as, address, showDigits, onApproved, signal }));
+    return Rhizome.#open(name, { code, as, address, showDigits, onApproved, signal });
+  }
+
+  static async #open(name, linking) {
+    const { openSeat, storageOf } = await platform();
+    const rhizome = new Rhizome(await openSeat(name, linking));
+    if (name !== undefined) rhizome.#storage = storageOf(name);
+    return rhizome;
+  }
+
+  /** Closes the pod and deletes this device's copy. Without `force`, all data must be synced. */
+  erase(options) {
+    return during('erase', () => erase(this, this.#storage, options?.force === true));
   }
 
   /** The documents of an app, named like a domain: `org.example.todo`. */

@@ -7,13 +7,29 @@ import { NEXT, SPACE, done } from './indexeddb.js';
 /** A tab releases its lock shortly after closing the pod. */
 const LOCK_TIMEOUT_MS = 3_000;
 
+/** Each tab holds a lock that is named after the pod, followed by a slash and a UUID. */
+const TAB_SUFFIX_LENGTH = 37;
+
+/** @param {string} pod */
+const storageName = (pod) => `rhizome/${devServer()?.nameOf(pod) ?? pod}`;
+
+/** @param {string} pod */
+export const storageOf = (pod) => ({
+  erase: () => eraseDatabases(pod),
+  async isShared() {
+    const { held = [] } = await navigator.locks.query();
+    const tabs = held.filter(({ name }) => name?.slice(0, -TAB_SUFFIX_LENGTH) === storageName(pod));
+    return tabs.length > 1;
+  },
+});
+
 /**
  * Fails without deleting anything if a tab has the pod open.
  *
  * @param {string} pod
  */
 export async function eraseDatabases(pod) {
-  const first = `rhizome/${devServer()?.nameOf(pod) ?? pod}`;
+  const first = storageName(pod);
   const signal = AbortSignal.timeout(LOCK_TIMEOUT_MS);
   try {
     await navigator.locks.request(first, { signal }, async () => {

@@ -8,7 +8,7 @@ import { Router } from '../spaces/replica/router.js';
 import { protectStorage } from './persistence.js';
 import { Tabs } from './tabs.js';
 
-export { eraseDatabases as erase } from '../disks/erase-indexeddb.js';
+export { eraseDatabases as erase, storageOf } from '../disks/erase-indexeddb.js';
 
 /**
  * A pod of this site, shared by its tabs, or one in memory if none is named; `linking` makes it a

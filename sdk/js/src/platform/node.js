@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { Worker } from 'node:worker_threads';
-import { SPACES, eraseSpace } from '../disks/erase-folder.js';
+import { SPACES, eraseFolder, eraseSpace } from '../disks/erase-folder.js';
 import { openDisk } from '../disks/files.js';
 import { joinPod, latest, openPod } from '../earlier-data.js';
 import { RhizomeError } from '../error.js';
@@ -20,6 +20,12 @@ export async function openSeat(folder, linking) {
   const open = async () => latest(await openDisk(folder));
   const spaces = typeof folder === 'string' ? spaceFolders(resolve(folder, SPACES)) : undefined;
   return new Router(await (linking ? joinPod(open, linking) : openPod(await open())), spaces);
+}
+
+/** Resolves the path now, because the working directory may change before the pod is erased. */
+export function storageOf(folder) {
+  const path = resolve(folder);
+  return { erase: () => eraseFolder(path) };
 }
 
 /** One folder per space. They stay in place when the pod is linked to another identity. */
