@@ -7,6 +7,7 @@ import { Document, DocumentRef } from './document.js';
 import { RhizomeError } from './error.js';
 import { unheard } from './isolated.js';
 import { opaque } from './opaque.js';
+import { requestObservers } from './request-observers.js';
 import { isMerelyKnown, step } from './results.js';
 import { search } from './search.js';
 import { Presence } from './spaces/presence.js';
@@ -104,7 +105,10 @@ export class Database {
 
   /** Asks the replica. `members` are those of the request, as JSON. */
   ask(method, members) {
-    return this.#rhizome.ask(method, `{"app":${JSON.stringify(this.app)},${members}}`);
+    const body = `{"app":${JSON.stringify(this.app)},${members}}`;
+    const response = this.#rhizome.ask(method, body);
+    for (const observe of requestObservers()) observe({ db: this, method, body, response });
+    return response;
   }
 
   /** @private Has the pod stay open until an edit that waits for its turn has ended. */

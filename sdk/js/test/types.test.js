@@ -20,7 +20,7 @@ const FIREBASE = here('../../../tests/spec/differential/node_modules/@firebase')
 const INNER = ['_AutoId', '_FieldPath', 'ensureFirestoreConfigured'];
 
 /** What the compiler says of an app that has the package under a `name`; `paths` leads its imports. */
-function compiled(t, paths, { file = 'app.ts', name = 'firebase' } = {}) {
+function compiled(t, paths, { file = 'app.ts', name = 'firebase', options } = {}) {
   const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   cpSync(here(`types/${file}`), join(folder, 'app.ts'));
@@ -29,6 +29,7 @@ function compiled(t, paths, { file = 'app.ts', name = 'firebase' } = {}) {
   }
   const how = { module: 'esnext', moduleResolution: 'bundler', target: 'es2022', lib: ['es2022', 'dom'], types: [] };
   const compilerOptions = { ...how, strict: true, noEmit: true, skipLibCheck: Boolean(paths?.['firebase/app']), paths };
+  Object.assign(compilerOptions, options);
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files: ['app.ts'] }));
   const { status, stdout, stderr } = spawnSync(process.execPath, [COMPILER, '-p', folder], { encoding: 'utf8' });
   return status === 0 ? '' : stdout || `it ended with ${status}: ${stderr}`;
@@ -43,6 +44,20 @@ test('an app that has only this package has its types', { skip }, (t) => {
 test("the package's own API has types, and so has the alias of the guide", { skip }, (t) => {
   const [, paths] = /`"paths": (.*?)`/.exec(readFileSync(here('../../../docs/guide/firestore.md'), 'utf8'));
   assert.equal(compiled(t, JSON.parse(paths), { file: 'native.ts', name: '@rhizome/sdk' }), '');
+});
+
+test('a misspelt field does not compile, also with `moduleResolution: node`', { skip }, (t) => {
+  const options = { moduleResolution: 'node', skipLibCheck: true };
+  const paths = { vue: [here('../node_modules/vue')] };
+  assert.equal(compiled(t, paths, { file: 'schema.ts', name: '@rhizome/sdk', options }), '');
+});
+
+test('every entry has types for resolvers that ignore `exports`', () => {
+  const { exports, types, typesVersions } = JSON.parse(readFileSync(here('../package.json')));
+  for (const [entry, paths] of Object.entries(exports)) {
+    const found = entry === '.' ? types : typesVersions['*'][entry.slice(2)]?.[0];
+    assert.equal(found, paths.types, entry);
+  }
 });
 
 const alone = !existsSync(FIREBASE) && 'Firebase is not installed';

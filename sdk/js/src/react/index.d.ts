@@ -1,12 +1,16 @@
-import type { Access, Document, DocumentRef, Peer, Presence, Query, Rhizome, RhizomeError, Space, SpaceInfo, Status } from '../index.js';
+import type { Reading, ReductionState } from '../bindings/types.js';
+import type {
+  Access, Document, DocumentRef, Peer, Presence, Query, Reduction, Rhizome, RhizomeError, Space,
+  SpaceInfo, Status,
+} from '../index.js';
 
-/** What every hook that reads tells beside what it read. */
-export interface Reading {
-  /** Nothing was read yet. */
-  isLoading: boolean;
-  /** Why nothing can be read. With `data-loss`, what was read last stays. */
-  error: RhizomeError | undefined;
-}
+export type { Reading, ReductionState };
+
+/**
+ * Follows the result of `reduce()`, which must be the same object at each render.
+ * @example const { state } = useReduction(useMemo(() => reduce(balances(db)), [db]));
+ */
+export function useReduction<S>(reduction: Reduction<S> | undefined): ReductionState<S>;
 
 /** Follows a document, `undefined` if there is none. Without a reference it waits for one. */
 export function useDoc<T>(ref: DocumentRef<T> | undefined): Reading & { doc: Document<T> | undefined };
