@@ -100,7 +100,7 @@ test('a file is uploaded, listed, downloaded, replaced and deleted', async (t) =
   assert.deepEqual(await S.getMetadata(file), { ...metadata, size: LARGE.length, customMetadata: { a: 'b' } });
   const url = await S.getDownloadURL(file);
   const response = await fetch(url);
-  assert.match(response.headers.get('content-type'), /^image\/png;/);
+  assert.equal(response.headers.get('content-type'), 'image/png');
   assert.deepEqual(new Uint8Array(await response.arrayBuffer()), LARGE);
   for (const path of ['photos/old/a', 'photos/old/b', 'photos2/c']) await S.uploadString(S.ref(storage, path), '');
   const { items, prefixes } = await S.listAll(file.parent);

@@ -82,6 +82,7 @@ hot.on('rhizome:ask', async ({ id, method, request }) => {
 /** `src/neighbours.js` says who asks for this. */
 globalThis[Symbol.for('@rhizome/sdk/dev')] = {
   address: 'dev:',
+  fileWorker: __FILE_WORKER__,
   /** Devices of an identity that was thrown away are others than those of the next one. */
   nameOf: (name) => `${name}@__IDENTITY__`,
   dial: () => Socket.dial(),

@@ -11,6 +11,9 @@ import { DevServer } from './server.js';
 /** What a page is given before the app begins. */
 const PAGE = 'virtual:rhizome-dev';
 
+/** The service worker for download URLs. Only pages that import `storage` register it. */
+const FILE_WORKER = 'rhizome-files.js';
+
 const PACKAGE = fileURLToPath(new URL('../..', import.meta.url));
 
 /** What devices are called that nobody named, and how many there are if nobody says. */
@@ -97,12 +100,18 @@ function development(devices) {
       if (!server.environments) throw RhizomeError.precondition('rhizome(): simulated devices need Vite 6 or later', 'npm install -D vite@8');
       dev = new DevServer(server, named(settings), join(server.config.cacheDir, POD));
       servers.set(server.environments.client, dev);
+      server.middlewares.use(base + FILE_WORKER, (_, response) => {
+        response.setHeader('content-type', 'text/javascript');
+        response.end(readFileSync(new URL('../storage/worker.js', import.meta.url)));
+      });
       await dev.open();
     },
     resolveId: (id) => (dev && id === PAGE ? `\0${PAGE}` : undefined),
     load(id) {
       if (!dev || id !== `\0${PAGE}`) return undefined;
-      return readFileSync(new URL('page.js', import.meta.url), 'utf8').replace('__IDENTITY__', dev.identity);
+      return readFileSync(new URL('page.js', import.meta.url), 'utf8')
+        .replace('__IDENTITY__', dev.identity)
+        .replace('__FILE_WORKER__', () => JSON.stringify(base + FILE_WORKER));
     },
     transformIndexHtml() {
       const attrs = { type: 'module', src: `${base}@id/${PAGE}` };

@@ -27,6 +27,11 @@ export interface FirestoreSettings {
   space?: string;
   /** The name that other members see, if `space` is a link. */
   memberName?: string;
+  /**
+   * The form of `getDownloadURL` results. By default they are short in a page with the service
+   * worker, and in Node for files over 750 KiB.
+   */
+  downloadUrls?: 'short' | 'data';
   cacheSizeBytes?: number;
   host?: string;
   ssl?: boolean;

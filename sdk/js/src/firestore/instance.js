@@ -344,6 +344,9 @@ function adopt(db, settings) {
   return db;
 }
 
+/** The apps that have an instance that is not terminated. */
+export const openApps = () => [...instances.keys()].filter((app) => instances.get(app).size > 0);
+
 /** The instance whose pod holds the records of `auth` and `storage`. */
 export function instanceOf(app) {
   const existing = known(app, DEFAULT_DATABASE) ?? instances.get(app)?.values().next().value;

@@ -42,7 +42,8 @@ export function offline({ except } = {}) {
       const paths = filesIn(dir).filter((path) => !except || path.search(except) < 0);
       const files = Object.fromEntries(paths.map((path) => [path, hashOf(join(dir, path))]));
       // A function, because `$` means something in a text that replaces.
-      writeFileSync(join(dir, WORKER), file('worker.js').replace('__FILES__', () => JSON.stringify(files, null, 2)));
+      const worker = file('worker.js').replace('__FILES__', () => JSON.stringify(files, null, 2));
+      writeFileSync(join(dir, WORKER), `${worker}\n${file('../storage/worker.js')}`);
     },
   };
 }

@@ -4,12 +4,15 @@
 import { downloadAttachment, uploadAttachment } from '../attachments.js';
 import { Records } from '../firestore/records.js';
 import { base64 } from '../values.js';
-import { storageError } from './reference.js';
+import { storageError } from './error.js';
+import { editMetadata } from './metadata.js';
+import { PRIVATE } from './url.js';
 
 /** @typedef {import('./index.js').FullMetadata} FullMetadata */
 /** @typedef {import('./index.js').StorageReference} StorageReference */
 
 const VERSION = 2;
+const EDIT_VERSION = 1;
 
 /** Version 1 stores the contents in documents of this size. */
 const CHUNK_BYTES = 512 << 10;
@@ -36,11 +39,20 @@ const fileOf = (fields) => {
   return { metadata: JSON.parse(json), attachment };
 };
 
+/**
+ * The last metadata edit of each instance. An edit reads before it writes, so edits run in turn.
+ * @type {WeakMap<object, Promise<unknown>>}
+ */
+const lastEdits = new WeakMap();
+
 /** The stored state at one reference. */
 export class Files {
   #records;
   #collection;
   #fullPath;
+  #bucket;
+  /** @type {import('./url.js').FileAddress | undefined} */
+  #origin;
 
   /** @param {StorageReference} ref */
   constructor(ref) {
@@ -54,6 +66,28 @@ export class Files {
     this.#collection = `buckets/${isDefault ? 'default' : idOf(ref.bucket)}/files`;
     this.#records = new Records(app, 'storage');
     this.#fullPath = ref.fullPath;
+    this.#bucket = isDefault ? 'default' : ref.bucket;
+    this.#origin = Object(ref.storage)._origin;
+  }
+
+  /** @returns {Promise<import('./url.js').FileAddress>} */
+  async address() {
+    const { db } = this.#records;
+    const { space = PRIVATE } = await db._open();
+    return { project: db._databaseId.projectId, space, bucket: this.#bucket, path: this.#fullPath };
+  }
+
+  /** A URL from elsewhere must not read, replace or delete this app's file at the same path. */
+  async #checkOrigin() {
+    if (!this.#origin) return;
+    const { project, space } = await this.address();
+    if (project === this.#origin.project && space === this.#origin.space) return;
+    throw storageError('invalid-url', 'the download URL belongs to another project or space');
+  }
+
+  /** Edits have their own record, so that they cannot undo another device's concurrent upload. */
+  #editPath() {
+    return `${this.#path()}/edits/metadata`;
   }
 
   #path() {
@@ -65,15 +99,44 @@ export class Files {
     return (await this.#file()).metadata;
   }
 
+  /** Waits briefly for a file that has not synced yet. */
+  async awaitMetadata() {
+    await this.#records.awaitArrival(this.#path());
+    return this.metadata();
+  }
+
+  /** @param {import('./index.js').SettableMetadata} changes */
+  updateMetadata(changes) {
+    const { db } = this.#records;
+    const edit = Promise.allSettled([lastEdits.get(db)]).then(async () => {
+      const metadata = editMetadata(await this.metadata(), changes, new Date().toISOString());
+      const fields = { v: EDIT_VERSION, metadata: JSON.stringify(metadata) };
+      await this.#records.write([{ op: 'set', path: this.#editPath(), fields }]);
+      return metadata;
+    });
+    lastEdits.set(db, edit);
+    return edit;
+  }
+
   async #file() {
+    await this.#checkOrigin();
     await this.#records.catchUp();
     const fields = await this.#records.get(this.#path());
     if (!fields) throw storageError('object-not-found', `file '${this.#fullPath}' does not exist on this device`);
-    return fileOf(fields);
+    const [file, edit] = [fileOf(fields), await this.#records.get(this.#editPath())];
+    if (!edit) return file;
+    const { v, metadata: json } = Object(edit);
+    if (v !== EDIT_VERSION) {
+      throw storageError('unknown', `the stored metadata has version ${v}; upgrade the SDK`);
+    }
+    /** @type {FullMetadata} */
+    const metadata = JSON.parse(json);
+    return metadata.generation === file.metadata.generation ? { ...file, metadata } : file;
   }
 
   /** The paths of all files below the reference, relative to it and sorted. */
   async descendants() {
+    await this.#checkOrigin();
     await this.#records.catchUp();
     const prefix = this.#fullPath && `${this.#fullPath}/`;
     const paths = (await this.#records.list(this.#collection)).map((fields) => fileOf(fields).metadata.fullPath);
@@ -105,6 +168,7 @@ export class Files {
       throw storageError('quota-exceeded', `file '${this.#fullPath}' has ${blob.size} bytes; the limit is ${FILE_BYTES_MAX >> 20} MiB`);
     }
     await progress(0);
+    await this.#checkOrigin();
     const options = { name: metadata.name.match(/.{0,63}$/su)?.[0], type: 'application/octet-stream', onProgress: progress };
     const attachment = await uploadAttachment(await this.#records.db._open(), blob, options);
     // One array, so that concurrent uploads on two devices cannot merge into a mixture.
@@ -120,6 +184,7 @@ export class Files {
   async #replace(write) {
     const old = await this.#records.get(write.path).then((fields) => (fields ? fileOf(fields) : undefined));
     const chunks = old && !old.attachment ? chunksOf(old.metadata) : [];
-    await this.#records.write([write, ...chunks.map(deletion)]);
+    const edits = old && (await this.#records.get(this.#editPath())) ? [this.#editPath()] : [];
+    await this.#records.write([write, ...[...chunks, ...edits].map(deletion)]);
   }
 }

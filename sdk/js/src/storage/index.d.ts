@@ -1,12 +1,38 @@
 // The supported subset of `firebase/storage`. Files are stored in the app's pod.
 
-import type { FirebaseApp, FirebaseError } from '../firestore/app.js';
+import { type FirebaseApp, FirebaseError } from '../firestore/app.js';
 
-export type StorageError = FirebaseError;
+export class StorageError extends FirebaseError {}
+
+/** An error's `code` is one of these, after `storage/`. */
+export const StorageErrorCode: {
+  readonly UNKNOWN: 'unknown';
+  readonly OBJECT_NOT_FOUND: 'object-not-found';
+  readonly BUCKET_NOT_FOUND: 'bucket-not-found';
+  readonly PROJECT_NOT_FOUND: 'project-not-found';
+  readonly QUOTA_EXCEEDED: 'quota-exceeded';
+  readonly UNAUTHENTICATED: 'unauthenticated';
+  readonly UNAUTHORIZED: 'unauthorized';
+  readonly RETRY_LIMIT_EXCEEDED: 'retry-limit-exceeded';
+  readonly INVALID_CHECKSUM: 'invalid-checksum';
+  readonly CANCELED: 'canceled';
+  readonly INVALID_URL: 'invalid-url';
+  readonly INVALID_ARGUMENT: 'invalid-argument';
+  readonly INVALID_ROOT_OPERATION: 'invalid-root-operation';
+  readonly INVALID_FORMAT: 'invalid-format';
+};
+
+export type StringFormat = 'raw' | 'base64' | 'base64url' | 'data_url';
+export const StringFormat: { readonly [Format in StringFormat as Uppercase<Format>]: Format };
+export type TaskEvent = 'state_changed';
 
 export interface FirebaseStorage {
   readonly app: FirebaseApp;
   readonly bucket: string;
+  /** Ignored: uploads are local. */
+  maxUploadRetryTime?: number;
+  /** Ignored. */
+  maxOperationRetryTime?: number;
 }
 
 export interface StorageReference {
@@ -22,9 +48,17 @@ export interface StorageReference {
 export interface UploadMetadata {
   contentType?: string;
   customMetadata?: Record<string, string>;
-  /** Ignored: files are not served over HTTP. */
+  // These are stored, but do not affect downloads.
   cacheControl?: string;
+  contentDisposition?: string;
+  contentEncoding?: string;
+  contentLanguage?: string;
 }
+
+/** `null` removes an entry. */
+export type SettableMetadata = {
+  [Name in Exclude<keyof UploadMetadata, 'customMetadata'>]?: string | null;
+} & { customMetadata?: Record<string, string | null> | null };
 
 export interface FullMetadata extends UploadMetadata {
   bucket: string;
@@ -49,6 +83,7 @@ export interface UploadTaskSnapshot extends UploadResult {
   readonly bytesTransferred: number;
   readonly totalBytes: number;
   readonly state: TaskState;
+  readonly task: UploadTask;
 }
 
 export interface StorageObserver<T> {
@@ -70,6 +105,13 @@ export interface UploadTask extends Pick<Promise<UploadTaskSnapshot>, 'then' | '
 export interface ListResult {
   items: StorageReference[];
   prefixes: StorageReference[];
+  nextPageToken?: string;
+}
+
+export interface ListOptions {
+  /** 1 to 1,000; the default is 1,000. */
+  maxResults?: number | null;
+  pageToken?: string | null;
 }
 
 export function getStorage(app?: FirebaseApp, bucketUrl?: string): FirebaseStorage;
@@ -82,15 +124,21 @@ export function uploadBytesResumable(ref: StorageReference, data: Blob | Uint8Ar
 export function uploadString(
   ref: StorageReference,
   value: string,
-  format?: 'raw' | 'base64' | 'base64url' | 'data_url',
+  format?: StringFormat,
   metadata?: UploadMetadata,
 ): Promise<UploadResult>;
 
-/** A `data:` URL that contains the whole file. */
+/** A short URL that only this app can load, or a `data:` URL; see the `downloadUrls` setting. */
 export function getDownloadURL(ref: StorageReference): Promise<string>;
 export function getBlob(ref: StorageReference, maxDownloadSizeBytes?: number): Promise<Blob>;
 export function getBytes(ref: StorageReference, maxDownloadSizeBytes?: number): Promise<ArrayBuffer>;
 export function getMetadata(ref: StorageReference): Promise<FullMetadata>;
+export function getStream(ref: StorageReference, maxDownloadSizeBytes?: number): ReadableStream;
+export function updateMetadata(
+  ref: StorageReference,
+  metadata: SettableMetadata,
+): Promise<FullMetadata>;
+export function list(ref: StorageReference, options?: ListOptions): Promise<ListResult>;
 export function listAll(ref: StorageReference): Promise<ListResult>;
 export function deleteObject(ref: StorageReference): Promise<void>;
 

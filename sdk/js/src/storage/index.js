@@ -2,18 +2,23 @@
 
 import { during } from '../during.js';
 import { defaultApp } from '../firestore/instance.js';
-import { base64 } from '../values.js';
+import { downloadUrl, wrapFetch } from './downloads.js';
+import { storageError } from './error.js';
 import { Files } from './files.js';
-import { Reference, storageError } from './reference.js';
+import { listFolder, listPage } from './listing.js';
+import { addApp } from './lookup.js';
 import { UploadTask } from './upload-task.js';
 
 export { connectFirestoreEmulator as connectStorageEmulator } from '../firestore/accepted.js';
+export { StorageError, StorageErrorCode } from './error.js';
 export { ref } from './reference.js';
 
 /** @typedef {typeof import('./index.js')} Api */
 
 /** @type {Api['getStorage']} */
 export const getStorage = (app = defaultApp('getStorage'), bucketUrl = undefined) => {
+  addApp(app);
+  wrapFetch();
   return { app, bucket: bucketUrl?.replace(/^gs:\/\/|\/$/g, '') || app.options.storageBucket || 'default' };
 };
 
@@ -22,6 +27,13 @@ export const uploadBytesResumable = (ref, data, metadata) => new UploadTask('upl
 
 /** @type {Api['uploadBytes']} */
 export const uploadBytes = async (ref, data, metadata) => new UploadTask('uploadBytes', ref, data, metadata);
+
+export const StringFormat = {
+  RAW: 'raw',
+  BASE64: 'base64',
+  BASE64URL: 'base64url',
+  DATA_URL: 'data_url',
+};
 
 /** @type {Api['uploadString']} */
 export const uploadString = async (ref, value, format = 'raw', metadata = undefined) => {
@@ -43,18 +55,8 @@ async function decoded(value, format) {
   return new Blob([Uint8Array.from(binary, (character) => character.charCodeAt(0))]);
 }
 
-/**
- * Apps save this URL in documents. Unlike a `blob:` URL, a `data:` URL works after a reload and on
- * other devices, and uploaded HTML cannot run with the app's origin.
- *
- * @type {Api['getDownloadURL']}
- */
-export const getDownloadURL = (ref) => during('getDownloadURL', async () => {
-  const blob = await new Files(ref).read();
-  const type = /^[\w.+-]+\/[\w.+-]+(;charset=[\w-]+)?/.exec(blob.type.replaceAll(' ', ''))?.[0] ?? 'application/octet-stream';
-  const location = new URLSearchParams({ ref: ref.toString() });
-  return `data:${type};${location};base64,${base64(new Uint8Array(await blob.arrayBuffer()))}`;
-});
+/** @type {Api['getDownloadURL']} */
+export const getDownloadURL = (ref) => during('getDownloadURL', () => downloadUrl(ref));
 
 /** @type {Api['getBlob']} */
 export const getBlob = (ref, bytesMax) => during('getBlob', async () => {
@@ -67,6 +69,20 @@ export const getBytes = (ref, bytesMax) => during('getBytes', async () => {
   return (await new Files(ref).read()).slice(0, bytesMax).arrayBuffer();
 });
 
+/** @type {Api['getStream']} */
+export const getStream = (ref, bytesMax) => new ReadableStream({
+  start: (controller) => during('getStream', async () => {
+    const blob = (await new Files(ref).read()).slice(0, bytesMax);
+    controller.enqueue(new Uint8Array(await blob.arrayBuffer()));
+    controller.close();
+  }),
+});
+
+/** @type {Api['updateMetadata']} */
+export const updateMetadata = (ref, changes) => {
+  return during('updateMetadata', () => new Files(ref).updateMetadata(changes));
+};
+
 /** @type {Api['getMetadata']} */
 export const getMetadata = (ref) => during('getMetadata', () => new Files(ref).metadata());
 
@@ -74,10 +90,7 @@ export const getMetadata = (ref) => during('getMetadata', () => new Files(ref).m
 export const deleteObject = (ref) => during('deleteObject', () => new Files(ref).delete());
 
 /** @type {Api['listAll']} */
-export const listAll = (ref) => during('listAll', async () => {
-  const paths = await new Files(ref).descendants();
-  /** @param {string} name */
-  const child = (name) => new Reference(ref.storage, `${ref.fullPath}/${name}`);
-  const folders = new Set(paths.filter((path) => path.includes('/')).map((path) => path.split('/')[0]));
-  return { items: paths.filter((path) => !path.includes('/')).map(child), prefixes: [...folders].map(child) };
-});
+export const listAll = (ref) => during('listAll', () => listFolder(ref));
+
+/** @type {Api['list']} */
+export const list = (ref, options) => during('list', () => listPage(ref, options));

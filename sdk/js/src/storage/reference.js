@@ -1,11 +1,9 @@
 // The location of a file or folder.
 
-import { FirebaseError } from '../firestore/error.js';
+import { storageError } from './error.js';
+import { parseShortUrl } from './url.js';
 
 /** @typedef {import('./index.js').FirebaseStorage} FirebaseStorage */
-
-/** @type {(code: string, message: string) => Error} */
-export const storageError = (code, message) => new FirebaseError(`storage/${code}`, message);
 
 export class Reference {
   /**
@@ -43,7 +41,15 @@ export function ref(parent, path = '') {
   }
   if (typeof path !== 'string') throw storageError('invalid-argument', `ref(): path must be a string, got ${typeof path}`);
   if (!/^(data:|\w+:\/\/)/.test(path)) return new Reference(storage, `${Object(parent).fullPath ?? ''}/${path}`);
-  // A download URL carries its location as a media type parameter.
+  const address = parseShortUrl(path);
+  if (address) {
+    const { app } = storage;
+    const bucket = (address.bucket === 'default' && app.options.storageBucket) || address.bucket;
+    // `Files` checks the origin, because the app's space id is known only once its pod is open.
+    const bound = { app, bucket, _origin: address };
+    return new Reference(bound, address.path);
+  }
+  // A `data:` URL carries its location as a media type parameter.
   const embedded = new URLSearchParams(/^data:[^,]*;(ref=[^;,]+);base64,/.exec(path)?.[1]).get('ref');
   const [, bucket, fullPath] = /^gs:\/\/([^/]+)(.*)$/s.exec(embedded ?? path) ?? [];
   if (bucket) return new Reference({ app: storage.app, bucket }, fullPath);

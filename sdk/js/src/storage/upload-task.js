@@ -4,8 +4,9 @@ import { automaticId } from '../automatic-id.js';
 import { during } from '../during.js';
 import { isolated, soon } from '../isolated.js';
 import { opaque } from '../opaque.js';
+import { storageError } from './error.js';
 import { Files } from './files.js';
-import { storageError } from './reference.js';
+import { headersOf } from './metadata.js';
 
 /** @typedef {import('./index.js').UploadTaskSnapshot} Snapshot */
 /** @typedef {import('./index.js').StorageObserver<Snapshot>} Observer */
@@ -46,11 +47,13 @@ export class UploadTask {
       size: blob.size,
       contentType: given?.contentType || blob.type || 'application/octet-stream',
       ...(given?.customMetadata && { customMetadata: { ...given.customMetadata } }),
+      ...headersOf(given),
       generation: automaticId(),
       timeCreated: now,
       updated: now,
     };
-    this.snapshot = { ref, metadata, state: 'running', bytesTransferred: 0, totalBytes: blob.size };
+    const progress = { bytesTransferred: 0, totalBytes: blob.size };
+    this.snapshot = this.#update({ ref, metadata, state: 'running', ...progress });
     this.#done = during(caller, () => files.write(blob, metadata, (bytes) => this.#progress(bytes))).then(
       () => this.#update({ state: 'success' }),
       (error) => {
@@ -124,6 +127,8 @@ export class UploadTask {
   /** @param {Partial<Snapshot>} changes */
   #update(changes) {
     this.snapshot = { ...this.snapshot, ...changes };
+    // Not enumerable, so that a snapshot can be serialized.
+    Object.defineProperty(this.snapshot, 'task', { value: this });
     for (const observer of this.#observers) this.#notify(observer);
     return this.snapshot;
   }

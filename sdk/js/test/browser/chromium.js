@@ -77,8 +77,10 @@ export class Browser {
     const port = join(this.profile, 'DevToolsActivePort');
     await rm(port, { force: true });
     const data = `--user-data-dir=${this.profile}`;
-    const names = `--host-resolver-rules=MAP ${FOREIGN_NAME} 127.0.0.1`;
+    const names = `--host-resolver-rules=MAP ${FOREIGN_NAME} 127.0.0.1, MAP *.invalid ~NOTFOUND`;
     const args = ['--no-sandbox', '--headless', '--no-first-run', '--remote-debugging-port=0', data, names];
+    // A download URL that misses the service worker must fail without leaving the machine.
+    args.push('--no-proxy-server');
     if (this.isPublic) args.push(`--ip-address-space-overrides=127.0.0.1:${new URL(this.site.origin).port}=public`);
     // A group of its own, so that all of its processes end together.
     const apart = { detached: true, stdio: 'ignore' };
