@@ -50,13 +50,38 @@ test('the auth listener follows sign-in and sign-out, and the profile survives a
   const { user } = await A.signInWithPopup(auth, new A.GoogleAuthProvider().addScope('email'));
   assert.equal(auth.currentUser, user);
   await A.updateProfile(user, { displayName: 'Ana' });
-  await Promise.all([A.signInAnonymously(auth), A.signOut(auth)]);
+  await Promise.all([A.signInWithRedirect(auth, new A.GoogleAuthProvider()), A.signOut(auth)]);
   await assert.rejects(A.signInWithEmailAndPassword(auth, 'a@example.org', 'x'), { code: 'auth/operation-not-allowed' });
   assert.deepEqual(seen, [null, user.uid, null]);
   await F.terminate(db);
   const again = (await A.signInAnonymously(open(t, folder).auth)).user;
   assert.deepEqual([again.uid, again.displayName], [user.uid, 'Ana']);
   assert.notEqual(await uidOf(open(t)), user.uid);
+});
+
+test('a guest is anonymous until linked, and keeps the uid', async (t) => {
+  const { app, auth } = open(t);
+  assert.equal(A.initializeAuth(app, { persistence: [A.indexedDBLocalPersistence] }), auth);
+  const seen = [];
+  auth.onIdTokenChanged((user) => seen.push(user?.isAnonymous));
+  const guest = await A.signInAnonymously(auth);
+  const { creationTime, lastSignInTime } = guest.user.metadata;
+  assert.equal(new Date(creationTime).toUTCString(), lastSignInTime);
+  assert.deepEqual([guest.user.isAnonymous, guest.user.providerData], [true, []]);
+  const linked = await A.linkWithPopup(guest.user, new A.GoogleAuthProvider());
+  const isNew = (credential) => A.getAdditionalUserInfo(credential).isNewUser;
+  assert.deepEqual([isNew(guest), isNew(linked), linked.operationType], [true, false, 'link']);
+  await A.updateProfile(linked.user, { displayName: 'Ana' });
+  await A.reload(linked.user);
+  const { uid, providerData: [{ providerId, displayName }] } = linked.user.toJSON();
+  assert.deepEqual([uid, providerId, displayName], [guest.user.uid, 'google.com', 'Ana']);
+  const credential = A.EmailAuthProvider.credential('a@example.org', 'x');
+  const refusal = { code: 'auth/operation-not-allowed', message: /needs an authentication server/ };
+  await assert.rejects(A.reauthenticateWithCredential(linked.user, credential), refusal);
+  await assert.rejects(linked.user.delete(), refusal);
+  await A.signOut(auth);
+  await assert.rejects(A.linkWithPopup(linked.user), { code: 'auth/user-signed-out' });
+  assert.deepEqual(seen, [undefined, true, false, undefined]);
 });
 
 test('linked devices share files, and their uid is the identity id', { skip }, async (t) => {
@@ -200,9 +225,11 @@ test('erasing leaves a folder alone that never held a pod', async (t) => {
   assert.deepEqual(readdirSync(folder), ['store']);
 });
 
-test('the type declarations list exactly the exports', () => {
-  for (const [name, module] of Object.entries({ auth: A, storage: S })) {
-    const text = readFileSync(new URL(`../src/${name}/index.d.ts`, import.meta.url), 'utf8');
+test('the type declarations list exactly the exports', async () => {
+  for (const name of ['analytics', 'auth', 'functions', 'messaging/sw', 'performance', 'storage']) {
+    const url = import.meta.resolve(`@rhizome/sdk/${name}`);
+    const module = await import(url);
+    const text = readFileSync(new URL(url.replace(/js$/, 'd.ts')), 'utf8');
     const declared = Array.from(text.matchAll(/^export (?:class|const|function) (\w+)/gm), ([, one]) => one);
     assert.deepEqual(declared.sort(), Object.keys(module).sort());
   }

@@ -5,58 +5,12 @@ import { FirebaseError } from '../firestore/error.js';
 import { Records } from '../firestore/records.js';
 import { isolated } from '../isolated.js';
 import { opaque } from '../opaque.js';
-import { ensureProfile, profilePath, readProfile } from './profile.js';
+import { creationTime, ensureProfile, profilePath, readProfile } from './profile.js';
 import { Session } from './session.js';
+import { User } from './user.js';
 
 /** @typedef {import('./profile.js').Profile} Profile */
 /** @typedef {(user: User | null) => void} Listener */
-
-/**
- * A function that needs Firebase's servers. It rejects rather than pretend to verify anything.
- *
- * @param {string} name
- * @returns {() => Promise<never>}
- */
-export const unsupported = (name) => async () => {
-  const message = `${name}(): a pod has no passwords or ID tokens; signInWithPopup() signs in its owner`;
-  throw new FirebaseError('auth/operation-not-allowed', message);
-};
-
-export class User {
-  static {
-    opaque(this);
-  }
-
-  /** @type {string | null} */
-  displayName = null;
-  /** @type {string | null} */
-  photoURL = null;
-  email = null;
-  emailVerified = false;
-  phoneNumber = null;
-  isAnonymous = false;
-  providerId = 'rhizome';
-  /** @type {never[]} */
-  providerData = [];
-  #auth;
-
-  /**
-   * @param {Auth} auth
-   * @param {string} uid
-   */
-  constructor(auth, uid) {
-    this.#auth = auth;
-    this.uid = uid;
-  }
-
-  get _auth() {
-    return this.#auth;
-  }
-
-  getIdToken() {
-    return unsupported('getIdToken')();
-  }
-}
 
 export class Auth {
   static {
@@ -65,6 +19,14 @@ export class Auth {
 
   /** @type {User | null} */
   currentUser = null;
+  /** @type {string | null} */
+  languageCode = null;
+  tenantId = null;
+  settings = { appVerificationDisabledForTesting: false };
+  /** @type {import('./session.js').SignIn} */
+  #signIn = {};
+  /** @type {string | undefined} */
+  #creationTime;
   /** @type {Set<Listener>} */
   #listeners = new Set();
   /** @type {Promise<unknown>} */
@@ -72,11 +34,16 @@ export class Auth {
   #session;
   #unwatch = () => {};
 
-  /** @param {import('../firestore/app.js').FirebaseApp} app */
-  constructor(app) {
+  /**
+   * @param {import('../firestore/app.js').FirebaseApp} app
+   * @param {import('./session.js').Scope} [scope]
+   */
+  constructor(app, scope) {
     this.app = app;
     this.name = app.name;
     this.#session = new Session(app, () => this.#restore());
+    // `LOCAL` is the default, which also finds a sign-in that was limited to this tab.
+    if (scope && scope !== 'LOCAL') this.#session.scope = scope;
     this.#restore();
   }
 
@@ -103,9 +70,18 @@ export class Auth {
     };
   }
 
+  /** @param {Listener | { next?: Listener }} observer */
+  onIdTokenChanged(observer) {
+    return this.onAuthStateChanged(observer);
+  }
+
+  useDeviceLanguage() {
+    this.languageCode = globalThis.navigator?.language ?? null;
+  }
+
   signOut() {
     return this.#enqueue('signOut', async () => {
-      this.#session.save(false);
+      this.#session.save(undefined);
       this.#clear();
     });
   }
@@ -114,24 +90,50 @@ export class Auth {
   setPersistence({ type }) {
     return this.#enqueue('setPersistence', async () => {
       this.#session.scope = type;
-      this.#session.save(this.currentUser !== null);
+      this.#session.save(this.currentUser ? this.#signIn : undefined);
     });
   }
 
-  /** @param {string} caller */
-  _signIn(caller) {
+  /**
+   * @param {string} caller
+   * @param {{ isAnonymous?: boolean, isLink?: boolean, providerId?: string }} method
+   */
+  _signIn(caller, { isAnonymous, isLink, providerId } = {}) {
     return this.#enqueue(caller, async () => {
+      if (isLink) this.#requireUser();
       const records = new Records(this.app, 'auth');
-      const profile = await ensureProfile(records);
-      this.#session.save(true);
-      return { user: await this.#follow(records, profile), providerId: 'rhizome', operationType: 'signIn' };
+      const { profile, isNewUser } = await ensureProfile(records);
+      const providers = new Set(isLink ? this.#signIn.providerIds : []);
+      if (providerId) providers.add(providerId);
+      // Apps recognize a first sign-in by comparing the two times.
+      const time = isNewUser ? await creationTime(records) : new Date().toUTCString();
+      this.#signIn = { isAnonymous, providerIds: [...providers], time };
+      this.#session.save(this.#signIn);
+      const user = await this.#follow(records, profile);
+      const operationType = isLink ? 'link' : 'signIn';
+      return { user, providerId: 'rhizome', operationType, _isNewUser: isNewUser };
     });
+  }
+
+  _reload() {
+    return this.#enqueue('reload', async () => {
+      this.#requireUser();
+      const records = new Records(this.app, 'auth');
+      await records.catchUp();
+      const profile = await readProfile(records);
+      if (profile) this.#show(profile);
+    });
+  }
+
+  #requireUser() {
+    if (this.currentUser) return this.currentUser;
+    throw new FirebaseError('auth/user-signed-out', 'the user is signed out');
   }
 
   /** @param {{ displayName?: string | null, photoURL?: string | null }} changes */
   _updateProfile({ displayName, photoURL }) {
     return this.#enqueue('updateProfile', async () => {
-      if (!this.currentUser) throw new FirebaseError('auth/user-signed-out', 'the user is signed out');
+      const user = this.#requireUser();
       const given = Object.entries({ displayName, photoURL }).filter(([, value]) => value !== undefined);
       const wrong = given.find(([, value]) => value !== null && typeof value !== 'string');
       if (wrong) throw new FirebaseError('auth/argument-error', `${wrong[0]} must be a string or null`);
@@ -139,7 +141,7 @@ export class Auth {
       const fields = Object.fromEntries(given);
       const records = new Records(this.app, 'auth');
       await records.write([{ op: 'update', path: await profilePath(records), fields }]);
-      Object.assign(this.currentUser, fields);
+      for (const info of [user, ...user.providerData]) Object.assign(info, fields);
     });
   }
 
@@ -158,7 +160,9 @@ export class Auth {
 
   #restore() {
     this.#enqueue('getAuth', async () => {
-      const records = this.#session.isSignedIn && new Records(this.app, 'auth');
+      const signIn = this.#session.load();
+      this.#signIn = signIn ?? {};
+      const records = signIn && new Records(this.app, 'auth');
       const profile = records && (await readProfile(records));
       if (profile) await this.#follow(records, profile);
       else this.#clear();
@@ -173,14 +177,22 @@ export class Auth {
    */
   async #follow(records, profile) {
     this.#unwatch();
+    this.#creationTime = await creationTime(records);
     this.#unwatch = await records.watch(await profilePath(records), (fields) => this.#show(/** @type {Profile} */ (fields)));
     return this.#show(profile);
   }
 
   /** @param {Profile} profile */
   #show({ uid, displayName, photoURL }) {
-    const user = this.currentUser?.uid === uid ? this.currentUser : new User(this, uid);
-    this.#publish(Object.assign(user, { displayName, photoURL }));
+    const { isAnonymous = false, providerIds = [], time } = this.#signIn;
+    const current = this.currentUser;
+    // A guest who signs in keeps the uid. A new object notifies listeners, and makes React render.
+    const isSame = current?.uid === uid && current.isAnonymous === isAnonymous;
+    const user = isSame ? current : new User(this, uid);
+    const info = { uid, displayName, photoURL, email: null, phoneNumber: null };
+    const providerData = providerIds.map((providerId) => ({ ...info, providerId }));
+    const metadata = { creationTime: this.#creationTime, lastSignInTime: time };
+    this.#publish(Object.assign(user, info, { isAnonymous, providerData, metadata }));
     return user;
   }
 

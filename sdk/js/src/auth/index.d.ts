@@ -1,6 +1,6 @@
 // The supported subset of `firebase/auth`. The only user is the pod's owner.
 
-import type { FirebaseApp } from '../firestore/app.js';
+import type { FirebaseApp, FirebaseError } from '../firestore/app.js';
 
 export interface UserInfo {
   /** The id of the identity that this app first signed in on. */
@@ -16,14 +16,58 @@ export interface User extends UserInfo {
   readonly emailVerified: boolean;
   readonly isAnonymous: boolean;
   readonly providerData: UserInfo[];
-  /** Rejects with `auth/operation-not-allowed`. */
+  readonly metadata: UserMetadata;
+  /** Always empty. */
+  readonly refreshToken: string;
+  readonly tenantId: string | null;
+  reload(): Promise<void>;
+  toJSON(): object;
+  // These reject with `auth/operation-not-allowed`.
   getIdToken(forceRefresh?: boolean): Promise<string>;
+  getIdTokenResult(forceRefresh?: boolean): Promise<IdTokenResult>;
+  delete(): Promise<void>;
 }
+
+export interface UserMetadata {
+  readonly creationTime?: string;
+  /** On this device. */
+  readonly lastSignInTime?: string;
+}
+
+export interface AdditionalUserInfo {
+  readonly isNewUser: boolean;
+  readonly providerId: string | null;
+  readonly profile: Record<string, unknown> | null;
+}
+
+export interface IdTokenResult {
+  token: string;
+  expirationTime: string;
+  claims: Record<string, unknown>;
+}
+
+export interface AuthCredential {
+  readonly providerId: string;
+  readonly signInMethod: string;
+}
+
+export interface ConfirmationResult {
+  readonly verificationId: string;
+  confirm(code: string): Promise<UserCredential>;
+}
+
+export interface Dependencies {
+  /** Of several, the first is used. */
+  persistence?: Persistence | Persistence[];
+  popupRedirectResolver?: object;
+}
+
+export type AuthError = FirebaseError;
 
 export interface UserCredential {
   user: User;
   providerId: string | null;
-  operationType: 'signIn';
+  operationType: 'signIn' | 'link';
 }
 
 export interface Persistence {
@@ -41,6 +85,11 @@ export interface Auth {
   readonly app: FirebaseApp;
   readonly name: string;
   readonly currentUser: User | null;
+  languageCode: string | null;
+  tenantId: string | null;
+  readonly settings: { appVerificationDisabledForTesting: boolean };
+  useDeviceLanguage(): void;
+  onIdTokenChanged(observer: NextOrObserver<User>, error?: (error: Error) => void): Unsubscribe;
   authStateReady(): Promise<void>;
   onAuthStateChanged(observer: NextOrObserver<User>, error?: (error: Error) => void): Unsubscribe;
   setPersistence(persistence: Persistence): Promise<void>;
@@ -48,17 +97,33 @@ export interface Auth {
 }
 
 export function getAuth(app?: FirebaseApp): Auth;
+export function initializeAuth(app: FirebaseApp, dependencies?: Dependencies): Auth;
 export function onAuthStateChanged(auth: Auth, observer: NextOrObserver<User>, error?: (error: Error) => void): Unsubscribe;
 export const onIdTokenChanged: typeof onAuthStateChanged;
 export function signInAnonymously(auth: Auth): Promise<UserCredential>;
-export function signInWithPopup(auth: Auth, provider: AuthProvider): Promise<UserCredential>;
-export function signInWithRedirect(auth: Auth, provider: AuthProvider): Promise<UserCredential>;
-export function getRedirectResult(auth: Auth): Promise<UserCredential | null>;
+export function signInWithPopup(
+  auth: Auth,
+  provider: AuthProvider,
+  resolver?: object,
+): Promise<UserCredential>;
+export const signInWithRedirect: typeof signInWithPopup;
+export function linkWithPopup(
+  user: User,
+  provider: AuthProvider,
+  resolver?: object,
+): Promise<UserCredential>;
+export const linkWithRedirect: typeof linkWithPopup;
+export function getRedirectResult(auth: Auth, resolver?: object): Promise<UserCredential | null>;
+export function getAdditionalUserInfo(credential: UserCredential): AdditionalUserInfo | null;
+export function isSignInWithEmailLink(auth: Auth, link: string): boolean;
+export function reload(user: User): Promise<void>;
+export function useDeviceLanguage(auth: Auth): void;
 /** Neither locks nor erases the data. */
 export function signOut(auth: Auth): Promise<void>;
 export function updateProfile(user: User, changes: { displayName?: string | null; photoURL?: string | null }): Promise<void>;
 
 export const browserLocalPersistence: Persistence;
+export const indexedDBLocalPersistence: Persistence;
 export const browserSessionPersistence: Persistence;
 export const inMemoryPersistence: Persistence;
 export function setPersistence(auth: Auth, persistence: Persistence): Promise<void>;
@@ -69,23 +134,76 @@ export function signInWithEmailAndPassword(auth: Auth, email: string, password: 
 export function sendPasswordResetEmail(auth: Auth, email: string): Promise<void>;
 export function signInWithCustomToken(auth: Auth, token: string): Promise<UserCredential>;
 export function getIdToken(user: User, forceRefresh?: boolean): Promise<string>;
+export function applyActionCode(auth: Auth, code: string): Promise<void>;
+export function confirmPasswordReset(auth: Auth, code: string, password: string): Promise<void>;
+export function deleteUser(user: User): Promise<void>;
+export function fetchSignInMethodsForEmail(auth: Auth, email: string): Promise<string[]>;
+export function getIdTokenResult(user: User, forceRefresh?: boolean): Promise<IdTokenResult>;
+export function linkWithCredential(user: User, credential: AuthCredential): Promise<UserCredential>;
+export function reauthenticateWithCredential(
+  user: User,
+  credential: AuthCredential,
+): Promise<UserCredential>;
+export function reauthenticateWithPopup(
+  user: User,
+  provider: AuthProvider,
+): Promise<UserCredential>;
+export function sendEmailVerification(user: User, settings?: object | null): Promise<void>;
+export function sendSignInLinkToEmail(auth: Auth, email: string, settings: object): Promise<void>;
+export function signInWithCredential(
+  auth: Auth,
+  credential: AuthCredential,
+): Promise<UserCredential>;
+export function signInWithEmailLink(
+  auth: Auth,
+  email: string,
+  link?: string,
+): Promise<UserCredential>;
+export function signInWithPhoneNumber(
+  auth: Auth,
+  phoneNumber: string,
+  verifier?: RecaptchaVerifier,
+): Promise<ConfirmationResult>;
+export function unlink(user: User, providerId: string): Promise<User>;
+export function updateEmail(user: User, email: string): Promise<void>;
+export function updatePassword(user: User, password: string): Promise<void>;
+export function verifyBeforeUpdateEmail(
+  user: User,
+  email: string,
+  settings?: object | null,
+): Promise<void>;
+export function verifyPasswordResetCode(auth: Auth, code: string): Promise<string>;
+export class RecaptchaVerifier {
+  constructor(auth: Auth, container: unknown, parameters?: object);
+  readonly type: string;
+  render(): Promise<number>;
+  verify(): Promise<string>;
+  clear(): void;
+}
 
 // These are accepted and have no effect.
+export const browserPopupRedirectResolver: object;
 export function connectAuthEmulator(auth: Auth, url: string, options?: object): void;
 export class OAuthProvider implements AuthProvider {
   constructor(providerId: string);
   static credentialFromResult(result: UserCredential): { accessToken?: string } | null;
   static credentialFromError(error: unknown): { accessToken?: string } | null;
   readonly providerId: string;
+  credential(options: object): AuthCredential;
   addScope(scope: string): this;
   setCustomParameters(parameters: Record<string, string>): this;
 }
-export class GoogleAuthProvider extends OAuthProvider {
+declare class NamedProvider extends OAuthProvider {
   constructor();
+  static readonly PROVIDER_ID: string;
+  static credential(first?: string | null, second?: string | null): AuthCredential;
 }
-export class GithubAuthProvider extends OAuthProvider {
-  constructor();
-}
-export class FacebookAuthProvider extends OAuthProvider {
-  constructor();
-}
+export class GoogleAuthProvider extends NamedProvider {}
+export class GithubAuthProvider extends NamedProvider {}
+export class FacebookAuthProvider extends NamedProvider {}
+export class TwitterAuthProvider extends NamedProvider {}
+export class EmailAuthProvider extends NamedProvider {}
+export class PhoneAuthProvider extends NamedProvider {}
+
+// Keeps `NamedProvider` private.
+export {};

@@ -2,14 +2,26 @@
 
 import { FirebaseError } from '../firestore/error.js';
 import { defaultApp } from '../firestore/instance.js';
-import { Auth, unsupported } from './auth.js';
+import { Auth } from './auth.js';
+
+export * from './unsupported.js';
+
+/** @import { AuthProvider, Dependencies } from './index.js' */
+/** @import { User } from './user.js' */
 
 /** @type {WeakMap<object, Auth>} */
 const instances = new WeakMap();
 
 /** @param {import('../firestore/app.js').FirebaseApp} app */
-export function getAuth(app = defaultApp('getAuth')) {
-  const auth = instances.get(app) ?? new Auth(app);
+export const getAuth = (app = defaultApp('getAuth')) => initializeAuth(app);
+
+/** @param {import('../firestore/app.js').FirebaseApp} app @param {Dependencies} [dependencies] */
+export function initializeAuth(app, dependencies) {
+  if (!app?.options) {
+    throw new FirebaseError('auth/argument-error', 'initializeAuth(): app must be a FirebaseApp');
+  }
+  const [persistence] = [dependencies?.persistence].flat();
+  const auth = instances.get(app) ?? new Auth(app, persistence?.type);
   instances.set(app, auth);
   return auth;
 }
@@ -24,12 +36,47 @@ function checked(caller, auth) {
   throw new FirebaseError('auth/argument-error', `${caller}(): auth must be the result of getAuth()`);
 }
 
-/** @param {string} caller */
-const signIn = (caller) => (/** @type {Auth} */ auth) => checked(caller, auth)._signIn(caller);
+/** @param {string} caller @param {User} user */
+function authOf(caller, user) {
+  if (user?._auth) return user._auth;
+  throw new FirebaseError('auth/argument-error', `${caller}(): user must be the signed-in user`);
+}
 
-export const signInAnonymously = signIn('signInAnonymously');
+/** @type {(caller: string) => (auth: Auth, provider: AuthProvider) => Promise<object>} */
+const signIn = (caller) => (auth, provider) => {
+  return checked(caller, auth)._signIn(caller, { providerId: provider?.providerId });
+};
+
+/** @type {(caller: string) => (user: User, provider: AuthProvider) => Promise<object>} */
+const link = (caller) => async (user, provider) => {
+  return authOf(caller, user)._signIn(caller, { providerId: provider?.providerId, isLink: true });
+};
+
+/** @param {Auth} auth */
+export function signInAnonymously(auth) {
+  return checked('signInAnonymously', auth)._signIn('signInAnonymously', { isAnonymous: true });
+}
+
 export const signInWithPopup = signIn('signInWithPopup');
 export const signInWithRedirect = signIn('signInWithRedirect');
+export const linkWithPopup = link('linkWithPopup');
+export const linkWithRedirect = link('linkWithRedirect');
+
+/** @param {{ _isNewUser: boolean, providerId: string }} credential */
+export function getAdditionalUserInfo({ _isNewUser: isNewUser, providerId }) {
+  return { isNewUser, providerId, profile: null };
+}
+
+/** @type {(auth: Auth, link: string) => boolean} */
+export const isSignInWithEmailLink = (_auth, link) => {
+  return /[?&]mode=signIn\b/.test(link) && /[?&]oobCode=/.test(link);
+};
+
+/** @param {User} user */
+export const reload = async (user) => authOf('reload', user)._reload();
+
+/** @param {Auth} auth */
+export const useDeviceLanguage = (auth) => checked('useDeviceLanguage', auth).useDeviceLanguage();
 
 /** The page never redirects, so there is no result to collect after a load. */
 export const getRedirectResult = async () => null;
@@ -42,26 +89,23 @@ export const onAuthStateChanged = (auth, observer) => checked('onAuthStateChange
 export const onIdTokenChanged = onAuthStateChanged;
 
 /**
- * @param {import('./auth.js').User} user
+ * @param {User} user
  * @param {Parameters<Auth['_updateProfile']>[0]} changes
  */
 export async function updateProfile(user, changes) {
-  if (!user?._auth) throw new FirebaseError('auth/argument-error', 'updateProfile(): user must be the signed-in user');
-  await user._auth._updateProfile(changes);
+  await authOf('updateProfile', user)._updateProfile(changes);
 }
 
 export const browserLocalPersistence = { type: 'LOCAL' };
+export const indexedDBLocalPersistence = browserLocalPersistence;
 export const browserSessionPersistence = { type: 'SESSION' };
 export const inMemoryPersistence = { type: 'NONE' };
 
 /** @type {(auth: Auth, persistence: Parameters<Auth['setPersistence']>[0]) => Promise<void>} */
 export const setPersistence = (auth, persistence) => checked('setPersistence', auth).setPersistence(persistence);
 
-export const createUserWithEmailAndPassword = unsupported('createUserWithEmailAndPassword');
-export const signInWithEmailAndPassword = unsupported('signInWithEmailAndPassword');
-export const sendPasswordResetEmail = unsupported('sendPasswordResetEmail');
-export const signInWithCustomToken = unsupported('signInWithCustomToken');
-export const getIdToken = unsupported('getIdToken');
+/** Accepted by `initializeAuth`. No pop-up is ever opened. */
+export const browserPopupRedirectResolver = {};
 
 export { connectFirestoreEmulator as connectAuthEmulator } from '../firestore/accepted.js';
 
@@ -80,6 +124,10 @@ export class OAuthProvider {
     return null;
   }
 
+  credential() {
+    return { providerId: this.providerId, signInMethod: this.providerId };
+  }
+
   addScope() {
     return this;
   }
@@ -91,11 +139,20 @@ export class OAuthProvider {
 
 /** @param {string} providerId */
 const provider = (providerId) => class extends OAuthProvider {
+  static PROVIDER_ID = providerId;
+
   constructor() {
     super(providerId);
+  }
+
+  static credential() {
+    return new OAuthProvider(providerId).credential();
   }
 };
 
 export const GoogleAuthProvider = provider('google.com');
 export const GithubAuthProvider = provider('github.com');
 export const FacebookAuthProvider = provider('facebook.com');
+export const TwitterAuthProvider = provider('twitter.com');
+export const EmailAuthProvider = provider('password');
+export const PhoneAuthProvider = provider('phone');

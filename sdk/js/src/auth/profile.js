@@ -36,6 +36,12 @@ export async function readProfile(records) {
   throw new FirebaseError('auth/internal-error', `the stored profile has version ${profile.v}; upgrade the SDK`);
 }
 
+/** @param {Records} records */
+export async function creationTime(records) {
+  const createdMs = (await records.document(await profilePath(records)))?.created_ms;
+  return createdMs === undefined ? undefined : new Date(createdMs).toUTCString();
+}
+
 /**
  * Returns the profile, creating it at the first sign-in. The uid is stored rather than derived each
  * time, so that it follows the documents when this device joins another identity.
@@ -45,7 +51,7 @@ export async function readProfile(records) {
 export async function ensureProfile(records) {
   await records.catchUp();
   const known = await readProfile(records);
-  if (known) return known;
+  if (known) return { profile: known, isNewUser: false };
   const user = (await member(records)) ?? { uid: await identityId(records), displayName: null };
   /** @type {Profile} */
   const fields = { v: VERSION, ...user, photoURL: null };
@@ -53,7 +59,7 @@ export async function ensureProfile(records) {
     // Another tab signed in at the same time, with the same uid.
     if (error.code !== 'already-exists') throw error;
   });
-  return fields;
+  return { profile: fields, isNewUser: true };
 }
 
 /**

@@ -1,6 +1,7 @@
 // Remembers across reloads and tabs that the user signed in. Without Web Storage it remembers nothing.
 
 /** @typedef {'LOCAL' | 'SESSION' | 'NONE'} Scope */
+/** @typedef {{ isAnonymous?: boolean, providerIds?: string[], time?: string }} SignIn */
 
 /** @param {Scope} scope */
 function storageFor(scope) {
@@ -28,14 +29,19 @@ export class Session {
     globalThis.addEventListener?.('storage', ({ key }) => key === this.#key && this.scope === 'LOCAL' && changed());
   }
 
-  get isSignedIn() {
-    return Boolean(storageFor(this.scope)?.getItem(this.#key));
+  /** @returns {SignIn | undefined} */
+  load() {
+    const saved = storageFor(this.scope)?.getItem(this.#key);
+    if (!saved) return undefined;
+    // Earlier releases save `yes`.
+    return saved.startsWith('{') ? JSON.parse(saved) : {};
   }
 
-  /** @param {boolean} isSignedIn */
-  save(isSignedIn) {
+  /** @param {SignIn | undefined} signIn */
+  save(signIn) {
+    const saved = JSON.stringify(signIn);
     for (const scope of /** @type {const} */ (['LOCAL', 'SESSION'])) {
-      if (isSignedIn && scope === this.scope) storageFor(scope)?.setItem(this.#key, 'yes');
+      if (signIn && scope === this.scope) storageFor(scope)?.setItem(this.#key, saved);
       else storageFor(scope)?.removeItem(this.#key);
     }
   }

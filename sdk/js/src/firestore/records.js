@@ -46,9 +46,17 @@ export class Records {
    * @returns {Promise<unknown>} the fields, or `undefined` if there is no such document
    */
   async get(path) {
+    const document = await this.document(path);
+    return document && decodeFields(document.fields, TAGS);
+  }
+
+  /**
+   * @param {string} path
+   * @returns {Promise<{ fields: object, created_ms?: number } | undefined>} with encoded fields
+   */
+  async document(path) {
     try {
-      const { document } = await this.#ask('data.get', `"path":${JSON.stringify(path)}`);
-      return decodeFields(document.fields, TAGS);
+      return (await this.#ask('data.get', `"path":${JSON.stringify(path)}`)).document;
     } catch (error) {
       if (Object(error).code === 'not-found') return undefined;
       throw error;

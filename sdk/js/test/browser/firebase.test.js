@@ -114,6 +114,22 @@ test('erasing deletes one pod, and only when no tab has it open', { skip }, asyn
   assert.deepEqual(await signOut(), ['erased', 'rhizome/rhizome-data-2']);
 });
 
+if (process.env.RHIZOME_LONG) {
+  test('a reload restores a guest, and a sign-in in the old format', { skip }, async (t) => {
+    const page = await (await Browser.start(t)).tab();
+    const visit = (persistence) => page.reload().then(() => page.evaluate(async (name) => {
+      const A = await import('/src/auth/index.js');
+      const app = { name: 'app', options: { projectId: 'p' } };
+      const auth = A.initializeAuth(app, { persistence: A[name] });
+      await auth.authStateReady();
+      return auth.currentUser?.isAnonymous ?? A.signInAnonymously(auth).then(() => 'signed out');
+    }, persistence));
+    assert.deepEqual([await visit(), await visit()], ['signed out', true]);
+    await page.evaluate(() => localStorage.setItem('rhizome:signed-in:p:app', 'yes'));
+    assert.deepEqual([await visit(), await visit('inMemoryPersistence')], [false, 'signed out']);
+  });
+}
+
 async function setPermission({ connection, site }, name, setting) {
   const session = await connection.newBrowserCDPSession();
   await session.send('Browser.setPermission', { origin: site.origin, permission: { name }, setting });
