@@ -198,6 +198,7 @@ const MAIN_HELP: Expect = expect![[r#"
       export       Export all data as Markdown, CSV, JSON and attachments
       conflict     List and resolve conflicting edits
       mount        Mount notes and attachments, or a site, as a folder
+      dav          Connect address books, calendars and file managers
      Devices and sharing:
       device       List, link, rename and remove devices
       peer         Add, list, test and remove cloud peers
