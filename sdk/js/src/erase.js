@@ -1,7 +1,12 @@
 // Erases an open replica, by default only if other devices have all its data.
 
 /** @import { OpenPod } from './open-pod.js' */
-/** @typedef {{ isShared?(): Promise<boolean>, erase(): Promise<void> }} Storage */
+/**
+ * @typedef {object} Storage
+ * @property {() => Promise<boolean>} [isShared]
+ * @property {(opened: () => void) => () => void} [watchTabs]
+ * @property {(check: () => void) => Promise<void>} erase Calls `check` once no tab can write.
+ */
 import { RhizomeError } from './error.js';
 
 /** Requests in flight and closing tabs get two seconds to finish. */
@@ -16,6 +21,24 @@ const CHECKS = ['replica.overview', 'attachment.pending', 'space.holdings'];
  * @param {boolean} force
  */
 export async function erase(pod, storage, force) {
+  let hasNewTab = false;
+  const unwatch = storage?.watchTabs?.(() => (hasNewTab = true));
+  try {
+    await closeWhenIdle(pod, storage, force);
+    await storage?.erase(() => {
+      // That tab may have written after the checks, and closed again.
+      if (hasNewTab && !force) throw aborted('another tab opened the pod; reopen it and retry');
+    });
+  } finally {
+    unwatch?.();
+  }
+}
+
+/** @param {string} message */
+const aborted = (message) => new RhizomeError({ code: 'aborted', id: 'RZ-0109', message });
+
+/** @type {typeof erase} */
+async function closeWhenIdle(pod, storage, force) {
   for (let attempt = 1; ; attempt += 1) {
     const isShared = await storage?.isShared?.();
     const finished = pod._finished;
@@ -23,14 +46,12 @@ export async function erase(pod, storage, force) {
     // Any other request that overlapped the checks may have written something.
     if (!isShared && (force || pod._started === finished + CHECKS.length)) break;
     if (attempt === ATTEMPTS) {
-      const message = isShared ? 'the pod is open in another tab' : 'requests are in flight';
-      throw new RhizomeError({ code: 'aborted', id: 'RZ-0109', message });
+      throw aborted(isShared ? 'the pod is open in another tab' : 'requests are in flight');
     }
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
   pod._isErased = true;
   await pod.close();
-  await storage?.erase();
 }
 
 /** @param {OpenPod} pod */
@@ -41,8 +62,9 @@ async function checkSynced(pod) {
   };
   const responses = await Promise.all(CHECKS.map((method) => pod.ask(method, '{}')));
   const [{ devices, unsent }, uploads, spaces] = responses;
-  const isAlone = devices.every((/** @type {{ this: boolean }} */ device) => device.this);
-  if (isAlone) refuse('this device has the only copy');
+  /** @param {{ this: boolean, trusted: boolean }} device A cloud peer has no keys. */
+  const hasKeys = (device) => !device.this && device.trusted;
+  if (!devices.some(hasKeys)) refuse('this device has the only copy of the keys');
   if (unsent + uploads !== 0) refuse('this device has unsynced changes');
   for (const { name, changes, attachments, reason = 'unsynced changes' } of spaces) {
     // A space that cannot be opened has no counts.

@@ -55,8 +55,10 @@ export class Rhizome extends OpenPod {
   }
 
   /** Closes the pod and deletes this device's copy. Without `force`, all data must be synced. */
-  erase(options) {
-    return during('erase', () => erase(this, this.#storage, options?.force === true));
+  async erase(options) {
+    await during('erase', () => erase(this, this.#storage, options?.force === true));
+    // The name may now be reused, and a second call must not erase that pod.
+    this.#storage = undefined;
   }
 
   /** The documents of an app, named like a domain: `org.example.todo`. */

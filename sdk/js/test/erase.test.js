@@ -31,6 +31,9 @@ test('the only copy is erased only by force, and other files stay', async (t) =>
   const next = await Rhizome.open(folder);
   assert.equal(await dataOf(next.connect(APP)), undefined);
   await next.close();
+  const kept = files(folder);
+  await rhizome.erase({ force: true });
+  assert.deepEqual(files(folder), kept);
 });
 
 test('a linked replica is erased once the pod has its data', { skip }, async (t) => {

@@ -15,7 +15,13 @@ const storageName = (pod) => `rhizome/${devServer()?.nameOf(pod) ?? pod}`;
 
 /** @param {string} pod */
 export const storageOf = (pod) => ({
-  erase: () => eraseDatabases(pod),
+  erase: (/** @type {() => void} */ check) => eraseDatabases(pod, check),
+  /** @param {() => void} opened */
+  watchTabs(opened) {
+    const channel = new BroadcastChannel(storageName(pod));
+    channel.onmessage = ({ data }) => data.kind === 'hello' && opened();
+    return () => channel.close();
+  },
   async isShared() {
     const { held = [] } = await navigator.locks.query();
     const tabs = held.filter(({ name }) => name?.slice(0, -TAB_SUFFIX_LENGTH) === storageName(pod));
@@ -27,13 +33,15 @@ export const storageOf = (pod) => ({
  * Fails without deleting anything if a tab has the pod open.
  *
  * @param {string} pod
+ * @param {() => void} [check] Throws to prevent the deletion.
  */
-export async function eraseDatabases(pod) {
+export async function eraseDatabases(pod, check) {
   const first = storageName(pod);
   const signal = AbortSignal.timeout(LOCK_TIMEOUT_MS);
   try {
     await navigator.locks.request(first, { signal }, async () => {
       const names = (await indexedDB.databases()).map(({ name }) => name ?? '');
+      check?.();
       // Each identity that the pod joined, and each space, has its own database.
       const own = names.filter((name) => name === first || [NEXT, SPACE].some((kind) => name.startsWith(first + kind)));
       for (const name of own.sort().reverse()) await done(indexedDB.deleteDatabase(name));
