@@ -54,8 +54,8 @@ test('both URL forms survive appended parameters and unusual names', async (t) =
 
 test('a short URL serves ranges of the current file, and refuses bad requests', async (t) => {
   const { upload } = open(t, SHORT);
-  const url = await upload('a', 'old');
-  assert.notEqual(await upload('a', 'hello'), url);
+  const [old, url] = [await upload('a', 'old'), await upload('a', 'hello')];
+  for (const guessed of [old, url.split('?')[0]]) assert.equal(await statusOf(guessed), 404);
   for (const [range, ...expected] of [
     ['1-2', 206, 'bytes 1-2/5', 'el'],
     ['3-', 206, 'bytes 3-4/5', 'lo'],

@@ -2,6 +2,7 @@
 
 import { endWithApp } from '../firestore/deletion.js';
 import { instanceOf, openApps } from '../firestore/instance.js';
+import { isNode } from '../platform.js';
 import { storageError } from './error.js';
 import { Files } from './files.js';
 import { Reference } from './reference.js';
@@ -51,10 +52,12 @@ export async function readFile(address, token) {
   const found = sources.flatMap((source) => source(address));
   // A private URL names no identity, and two users' pods can hold different files at one path.
   const isAmbiguous = address.space === PRIVATE && new Set(found.map(({ pod }) => pod)).size > 1;
+  // A server may fetch URLs that its visitors supply, and a path is easy to guess.
+  const needsToken = isNode || isAmbiguous;
   const missing = storageError('object-not-found', `no open app has the file '${address.path}'`);
   const reads = found.map(async ({ files }) => {
     if ((await files.address()).space !== address.space) throw missing;
-    if (isAmbiguous && (await files.awaitMetadata()).generation !== token) throw missing;
+    if (needsToken && (await files.awaitMetadata()).generation !== token) throw missing;
     return files.read();
   });
   return Promise.any(reads).catch((/** @type {AggregateError} */ { errors }) => {
