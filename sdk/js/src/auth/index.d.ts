@@ -12,10 +12,16 @@ export interface UserInfo {
   readonly providerId: string;
 }
 
-export interface User extends UserInfo {
+/** `UserDetails` is optional here, so that an app can construct a `User` without it. */
+export interface User extends UserInfo, Partial<UserDetails> {
   readonly emailVerified: boolean;
   readonly isAnonymous: boolean;
   readonly providerData: UserInfo[];
+  /** Rejects with `auth/operation-not-allowed`. */
+  getIdToken(forceRefresh?: boolean): Promise<string>;
+}
+
+interface UserDetails {
   readonly metadata: UserMetadata;
   /** Always empty. */
   readonly refreshToken: string;
@@ -23,10 +29,12 @@ export interface User extends UserInfo {
   reload(): Promise<void>;
   toJSON(): object;
   // These reject with `auth/operation-not-allowed`.
-  getIdToken(forceRefresh?: boolean): Promise<string>;
   getIdTokenResult(forceRefresh?: boolean): Promise<IdTokenResult>;
   delete(): Promise<void>;
 }
+
+/** A user that the SDK returns. */
+export type FullUser = User & UserDetails;
 
 export interface UserMetadata {
   readonly creationTime?: string;
@@ -64,10 +72,14 @@ export interface Dependencies {
 
 export type AuthError = FirebaseError;
 
-export interface UserCredential {
+export interface UserCredential<Operation = 'signIn'> {
   user: User;
   providerId: string | null;
-  operationType: 'signIn' | 'link';
+  operationType: Operation;
+}
+
+export interface FullUserCredential<Operation = 'signIn'> extends UserCredential<Operation> {
+  user: FullUser;
 }
 
 export interface Persistence {
@@ -81,40 +93,50 @@ export interface AuthProvider {
 export type Unsubscribe = () => void;
 export type NextOrObserver<T> = ((value: T | null) => void) | { next(value: T | null): void };
 
-export interface Auth {
-  readonly app: FirebaseApp;
-  readonly name: string;
-  readonly currentUser: User | null;
+interface AuthDetails {
   languageCode: string | null;
   tenantId: string | null;
   readonly settings: { appVerificationDisabledForTesting: boolean };
   useDeviceLanguage(): void;
-  onIdTokenChanged(observer: NextOrObserver<User>, error?: (error: Error) => void): Unsubscribe;
+  onIdTokenChanged: Auth<FullUser>['onAuthStateChanged'];
+}
+
+/** The result of `getAuth`. */
+export type FullAuth = Auth<FullUser> & AuthDetails;
+
+export interface Auth<U = User> extends Partial<AuthDetails> {
+  readonly app: FirebaseApp;
+  readonly name: string;
+  readonly currentUser: U | null;
   authStateReady(): Promise<void>;
-  onAuthStateChanged(observer: NextOrObserver<User>, error?: (error: Error) => void): Unsubscribe;
+  onAuthStateChanged(observer: NextOrObserver<U>, error?: (error: Error) => void): Unsubscribe;
   setPersistence(persistence: Persistence): Promise<void>;
   signOut(): Promise<void>;
 }
 
-export function getAuth(app?: FirebaseApp): Auth;
-export function initializeAuth(app: FirebaseApp, dependencies?: Dependencies): Auth;
-export function onAuthStateChanged(auth: Auth, observer: NextOrObserver<User>, error?: (error: Error) => void): Unsubscribe;
+export function getAuth(app?: FirebaseApp): FullAuth;
+export function initializeAuth(app: FirebaseApp, dependencies?: Dependencies): FullAuth;
+export function onAuthStateChanged(
+  auth: Auth,
+  observer: NextOrObserver<FullUser>,
+  error?: (error: Error) => void,
+): Unsubscribe;
 export const onIdTokenChanged: typeof onAuthStateChanged;
-export function signInAnonymously(auth: Auth): Promise<UserCredential>;
+export function signInAnonymously(auth: Auth): Promise<FullUserCredential>;
 export function signInWithPopup(
   auth: Auth,
   provider: AuthProvider,
   resolver?: object,
-): Promise<UserCredential>;
+): Promise<FullUserCredential>;
 export const signInWithRedirect: typeof signInWithPopup;
 export function linkWithPopup(
   user: User,
   provider: AuthProvider,
   resolver?: object,
-): Promise<UserCredential>;
+): Promise<FullUserCredential<'link'>>;
 export const linkWithRedirect: typeof linkWithPopup;
 export function getRedirectResult(auth: Auth, resolver?: object): Promise<UserCredential | null>;
-export function getAdditionalUserInfo(credential: UserCredential): AdditionalUserInfo | null;
+export function getAdditionalUserInfo(result: UserCredential<string>): AdditionalUserInfo | null;
 export function isSignInWithEmailLink(auth: Auth, link: string): boolean;
 export function reload(user: User): Promise<void>;
 export function useDeviceLanguage(auth: Auth): void;
@@ -186,7 +208,7 @@ export const browserPopupRedirectResolver: object;
 export function connectAuthEmulator(auth: Auth, url: string, options?: object): void;
 export class OAuthProvider implements AuthProvider {
   constructor(providerId: string);
-  static credentialFromResult(result: UserCredential): { accessToken?: string } | null;
+  static credentialFromResult(result: UserCredential<string>): { accessToken?: string } | null;
   static credentialFromError(error: unknown): { accessToken?: string } | null;
   readonly providerId: string;
   credential(options: object): AuthCredential;
@@ -205,5 +227,5 @@ export class TwitterAuthProvider extends NamedProvider {}
 export class EmailAuthProvider extends NamedProvider {}
 export class PhoneAuthProvider extends NamedProvider {}
 
-// Keeps `NamedProvider` private.
+// Keeps the declarations without `export` private.
 export {};

@@ -83,7 +83,8 @@ export interface UploadTaskSnapshot extends UploadResult {
   readonly bytesTransferred: number;
   readonly totalBytes: number;
   readonly state: TaskState;
-  readonly task: UploadTask;
+  /** Always set by the SDK. */
+  readonly task?: UploadTask;
 }
 
 export interface StorageObserver<T> {
