@@ -14,6 +14,7 @@ async function check(run, ref, exists) {
   assert.equal(await exists(), false);
   assert.equal(await returning({ then: (resolve) => void setImmediate(resolve, 1) }), 1);
   assert.equal(await returning({ then: (...all) => Promise.resolve(2).then(...all) }), 2);
+  assert.equal(await returning({ then: (...all) => void setImmediate(all[0], 3) }), 3);
   assert.equal(await exists(), true);
 }
 
