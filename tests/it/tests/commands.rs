@@ -36,7 +36,7 @@ fn pages(folder: &Path, found: &mut Vec<PathBuf>) {
 fn commands(text: &str) -> Vec<Vec<String>> {
     let mut shell = false;
     let mut found = Vec::new();
-    for line in text.lines() {
+    for line in text.replace("\\\n", " ").lines() {
         let line = line.trim();
         if let Some(language) = line.strip_prefix("```") {
             shell = matches!(language, "sh" | "console" | "shell");
