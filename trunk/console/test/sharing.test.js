@@ -153,6 +153,8 @@ async function keepOffline({ host, ben }) {
   const openScan = async () => {
     await ben.go('Files');
     for (const name of ['Receipts', 'scan.bin']) await open(ben, name);
+    // The folder behind the dialog has controls with the same names.
+    await ben.page.getByRole('dialog', { name: 'scan.bin' }).waitFor();
   };
   await ben.go('Settings');
   await ben.sees('Ready for offline use');
