@@ -209,6 +209,7 @@ async function keepOffline(laptop, phone, host, dir) {
   await phone.choose('Upload', file('camera.png', Buffer.concat([PICTURE, PICTURE])));
   await until('the upload is on disk', async () => (await readdir(dir)).includes('camera.png'));
   await open(phone, 'large.bin');
+  await phone.page.getByRole('dialog', { name: 'large.bin' }).waitFor();
   await phone.field('Keep offline').check();
   await phone.sees('Available offline');
   await phone.click('Close');
