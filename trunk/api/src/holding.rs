@@ -12,10 +12,13 @@ pub const SPACE: &str = "space";
 /// The kind of a published site.
 pub const SITE: &str = "site";
 
+/// The kind of a Fediverse account.
+pub const SOCIAL: &str = "social";
+
 /// The state of one holding.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct HoldingStatus {
-    /// `identity`, `space` or `site`. Later releases may add kinds.
+    /// `identity`, `space`, `site` or `social`. Later releases may add kinds.
     pub kind: String,
     /// Unique within the kind.
     pub id: String,

@@ -62,6 +62,7 @@ pub mod select;
 mod shapes;
 pub mod site;
 pub mod snapshot;
+pub mod social;
 mod socket;
 pub mod space;
 pub mod status;

@@ -21,7 +21,7 @@ use crate::{
 };
 use crate::{binding, contact, net, presence, proposal, space};
 use crate::{files, folder, gateway, mirror};
-use crate::{search, site};
+use crate::{search, site, social};
 
 /// Declares marker types, binds their shapes, and collects them for [`visit_methods`].
 macro_rules! methods {
@@ -421,6 +421,40 @@ methods! {
     /// Returns the state of the HTTPS listener for DAV.
     DavStatus = "dav.status": Empty => DavListener
         { apps: No, space: No, lens: No, console: Yes, audit: No };
+
+    /// Makes the identity's handle a Fediverse account.
+    SocialEnable = "social.enable": social::SocialEnableRequest => social::SocialAccount
+        { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Compares the Fediverse account in the pod with its host's copy.
+    SocialStatus = "social.status": Empty => social::SocialAccount
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Syncs the Fediverse account with its host now.
+    SocialSync = "social.sync":
+        social::SocialSyncRequest => social::SocialAccount, social::SocialProgress
+        { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Saves a post, and publishes it once the host is reachable.
+    SocialPost = "social.post": social::SocialPostRequest => social::SocialSaved
+        { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Follows, blocks or mutes an account, or undoes that.
+    SocialRelate = "social.relate": social::SocialRelateRequest => social::SocialSaved
+        { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Creates a sign-in code for a Mastodon app.
+    SocialLogin = "social.login": Empty => social::SocialCode
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Signs all Mastodon apps out.
+    SocialLogout = "social.logout": Empty => social::SocialSignedOut
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Imports a Mastodon archive or account list.
+    SocialImport = "social.import":
+        social::SocialImportRequest => social::SocialImported, social::SocialProgress
+        { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Publishes the pod's copy of the Fediverse account at the current handle.
+    SocialRestore = "social.restore":
+        social::SocialRestoreRequest => social::SocialAccount, social::SocialProgress
+        { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Deletes the Fediverse account from its host.
+    SocialDisable = "social.disable": social::SocialDisableRequest => social::SocialAccount
+        { apps: No, space: No, lens: No, console: No, audit: No };
 
     /// Publishes a folder as a public site on a cloud peer, uploading only new blocks.
     SitePublish = "site.publish": site::SitePublishRequest => site::SitePublished, site::SiteEvent

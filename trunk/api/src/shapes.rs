@@ -24,6 +24,7 @@ const SOURCES: &[(&str, &str)] = &[
     ("identity", include_str!("identity.rs")),
     ("device", include_str!("device.rs")),
     ("cluster", include_str!("cluster.rs")),
+    ("social", include_str!("social.rs")),
     ("peer", include_str!("peer.rs")),
     ("space", include_str!("space.rs")),
     ("presence", include_str!("presence.rs")),

@@ -5,8 +5,8 @@ use crate::methods::Methods;
 use crate::{Identity, Node, PodSettings};
 use async_trait::async_trait;
 use futures_util::future::BoxFuture;
-use rhizome_api::ApiError;
 use rhizome_api::status::{Finding, StatusAnswer};
+use rhizome_api::{ApiError, Secret};
 use rhizome_channel::SPACE_PREFIX;
 use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_net::{FrameReceiver, FrameSender, Incoming};
@@ -65,6 +65,22 @@ pub trait IdentityHook: Send + Sync {
     ///
     /// An error postpones the deletion.
     fn tenant_deleted(&self, _node: &Node, _tenant: &IdentityId) -> Result<(), ApiError> {
+        Ok(())
+    }
+
+    /// `peer.move` has moved the handle and is about to remove the cloud peer `old`. `words` are
+    /// the recovery words, if the user gave them.
+    ///
+    /// # Errors
+    ///
+    /// An error names data that would stay behind, and stops the move unless it is forced.
+    async fn leaving_host(
+        &self,
+        _node: &Node,
+        _identity: &Arc<Identity>,
+        _old: DeviceId,
+        _words: Option<&Secret>,
+    ) -> Result<(), ApiError> {
         Ok(())
     }
 

@@ -94,6 +94,21 @@ pub async fn save(
     Ok(answer)
 }
 
+/// Reads a whole attachment into memory. The caller checks its size first.
+///
+/// # Errors
+///
+/// Fails if neither this device nor a connected one has all of its blocks.
+pub async fn contents(identity: &Identity, blob: &BlobRef) -> Result<Vec<u8>, ApiError> {
+    let mut bytes = Vec::new();
+    let filled = fill(identity, &mut bytes, blob).await;
+    match filled {
+        Ok(_) => Ok(bytes),
+        Err(Unsaved::Missing(reason)) => Err(ApiError::new(Problem::FILE_UNAVAILABLE, reason)),
+        Err(Unsaved::Disk(error)) => Err(api_error::internal(&error)),
+    }
+}
+
 /// The pod does not run where it is asked from.
 fn absolute(path: &str) -> Result<PathBuf, ApiError> {
     let relative = || ApiError::new(Problem::USAGE, format!("`{path}` is not an absolute path"));
@@ -189,7 +204,11 @@ fn make_folders<'a>(folder: &Path, inside: &'a str) -> io::Result<&'a str> {
 }
 
 /// Returns the SHA-256 of what it wrote, in hex.
-async fn fill(identity: &Identity, file: &mut Draft, blob: &BlobRef) -> Result<String, Unsaved> {
+async fn fill(
+    identity: &Identity,
+    file: &mut (dyn Write + Send),
+    blob: &BlobRef,
+) -> Result<String, Unsaved> {
     let mut hash = Sha256::new();
     let link = Link { cid: blob.link, key: blob.key };
     let mut tree = Tree::new(TreeRef { link, bytes: blob.bytes, depth: blob.depth }, u64::MAX)?;

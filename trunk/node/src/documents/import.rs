@@ -18,6 +18,8 @@ mod surplus;
 mod undo;
 pub mod value;
 
+pub use source::open as open_source;
+
 use crate::Caller;
 use crate::api_error;
 use crate::documents::writes;

@@ -97,6 +97,9 @@ fn check(grant: &Scope<'_>, touch: Touch<'_>) -> Result<(), ApiError> {
         _ if writes && grant.app == rhizome_handlers::files::APP => {
             Err(refused(grant, "write versions directly; use the `files` methods"))
         }
+        _ if writes && grant.app == rhizome_api::social::APP => {
+            Err(refused(grant, "publish to the Fediverse account"))
+        }
         Some(path) if !grant.access.allows(&path, writes) => {
             let verb = if writes { "write" } else { "read" };
             Err(refused(grant, &format!("{verb} `{}`", path.as_str())))

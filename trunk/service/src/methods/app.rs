@@ -35,6 +35,12 @@ pub async fn grant(caller: &Caller, mut request: GrantRequest) -> Result<GrantAn
 /// Refuses what no app can be granted.
 pub fn check(request: &GrantRequest) -> Result<(), ApiError> {
     rhizome_request::app(Some(request.app.clone()))?;
+    let social = rhizome_api::social::APP;
+    let mut written = request.access.write.iter().filter_map(|it| crate::apps::foreign::split(it));
+    if request.app == social || written.any(|(app, _)| app == social) {
+        let message = format!("cannot grant access: other apps may only read `{social}`");
+        return Err(ApiError::new(Problem::NOT_PERMITTED, message));
+    }
     for collection in request.access.read.iter().chain(&request.access.write) {
         let (app, collection) =
             crate::apps::foreign::split(collection).unwrap_or((&request.app, collection));

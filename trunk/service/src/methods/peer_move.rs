@@ -42,7 +42,7 @@ pub async fn run(
     let (node, identity, addresses, progress) = (caller.node(), &identity, &addresses, &progress);
     let transfer = Transfer { node, identity, old: old.id, new, addresses, progress };
     let moving = async {
-        let moved = copy(caller, &transfer, &old, request.force).await?;
+        let moved = copy(caller, &transfer, &old, &request).await?;
         let _ = progress.send(PeerMoveEvent::Removing).await;
         let facts = hand_over(identity, old.id).await?;
         let (device, confirm) = (old.id.to_string(), Some(old.name.clone()));
@@ -122,24 +122,29 @@ async fn copy(
     caller: &Caller,
     transfer: &Transfer<'_>,
     old: &Member,
-    force: bool,
+    request: &PeerMoveRequest,
 ) -> Result<PeerMoved, ApiError> {
-    let mut left_behind = Vec::new();
+    let (mut left_behind, force) = (Vec::new(), request.force);
     if !transfer.run().await? {
         left_behind.push("history from before the new peer's first checkpoint".to_owned());
     }
     let spaces = rhizome_sharing::move_spaces(transfer, force).await?;
     left_behind.extend(spaces.failures);
-    // Spaces that another member sponsors do not depend on this account, so they stop no move.
-    let holdings = transfer.node.holdings(transfer.identity).await;
-    let (unmoved_spaces, others): (Vec<_>, Vec<_>) =
-        holdings.iter().partition(|holding| holding.kind() == SPACE);
-    left_behind.extend(others.into_iter().filter_map(|holding| stays_on(holding, old)));
     let handle = rhizome_sharing::contacts::move_handle(caller, transfer, force).await;
     let handle = handle.unwrap_or_else(|error| {
         left_behind.push(format!("your handle did not move: {}", error.message));
         None
     });
+    for hook in transfer.node.hooks() {
+        let words = request.words.as_ref();
+        let left = hook.leaving_host(transfer.node, transfer.identity, old.id, words).await;
+        left_behind.extend(left.err().map(|error| error.message));
+    }
+    // Spaces that another member sponsors do not depend on this account, so they stop no move.
+    let holdings = transfer.node.holdings(transfer.identity).await;
+    let (unmoved_spaces, others): (Vec<_>, Vec<_>) =
+        holdings.iter().partition(|holding| holding.kind() == SPACE);
+    left_behind.extend(others.into_iter().filter_map(|holding| stays_on(holding, old)));
     if !left_behind.is_empty() && !force {
         let error = ApiError::new(Problem::MOVE_INCOMPLETE, "some things would stay behind");
         let hint = "resolve them and repeat the command, or add --force to leave them";
