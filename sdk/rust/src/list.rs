@@ -89,7 +89,8 @@ impl<E: Serialize + DeserializeOwned> List<E> {
         insert: &[E],
     ) -> Result<Option<Written>, Error> {
         self.db.check(&self.place.path.collection(), Verb::Write)?;
-        let insert = insert.iter().map(value_of).collect::<Result<_, _>>()?;
+        let insert = insert.iter().map(value_of).collect::<Result<Vec<_>, _>>()?;
+        self.db.source().check_edit(&self.place, &Value::Array(insert.clone()))?;
         let splices = [ListSplice { at, delete, insert }];
         let (source, stored) = self.db.source().locate(&self.place)?;
         let edited = source.edit_list(&stored, &self.version, &splices).await?;

@@ -106,6 +106,7 @@ impl Text {
     async fn write(&mut self, edit: TextEdit) -> Result<Option<Written>, Error> {
         self.db.check(&self.place.path.collection(), Verb::Write)?;
         let (source, stored) = self.db.source().locate(&self.place)?;
+        self.db.source().check_edit(&self.place, &"".into())?;
         let edited = source.edit_text(&stored, &self.version, edit).await?;
         let Some((written, version)) = edited else { return Ok(None) };
         self.version = version;

@@ -152,6 +152,12 @@ impl Viewed {
         ))
     }
 
+    /// As [`View::check_edit`].
+    pub(crate) fn check_edit(&self, place: &Place, inserted: &Value) -> Result<(), Error> {
+        let Some(view) = &self.view else { return Ok(()) };
+        Ok(view.check_edit(place.path.as_str(), &place.field, inserted)?)
+    }
+
     async fn translate(
         &self,
         reads: &mut Reads,

@@ -13,7 +13,7 @@ use rhizome_api::select::Selection;
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Aggregate, Doc, Query, Target};
 use rhizome_request::{aggregates_of, encode, query_of, target_of, value_json};
-use rhizome_schema::DocPath;
+use rhizome_schema::{DocPath, Value};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value as Json, json};
@@ -90,12 +90,7 @@ impl Call {
             "data.get" | "data.history" | "conflict.list" | "conflict.resolve" => {
                 call.locate("path")?;
             }
-            "text.read" | "text.edit" | "list.read" | "list.edit" => {
-                let field = rhizome_request::field(text(&call.request, "field")?)?;
-                let field = call.view.locate_field(text(&call.request, "path")?, &field)?;
-                call.request["field"] = field.to_string().into();
-                call.locate("path")?;
-            }
+            "text.read" | "text.edit" | "list.read" | "list.edit" => call.collaborative()?,
             "data.changes" => call.locate("collection")?,
             "data.restore" => return Err(View::cannot_restore()),
             _ => return Err(violation(format!("`{method}` does not accept a schema"))),
@@ -182,6 +177,22 @@ impl Call {
         let (app, path) = self.view.locate(text(&self.request, key)?)?;
         (self.app, self.request[key]) = (app.to_owned(), path.into());
         Ok(())
+    }
+
+    fn collaborative(&mut self) -> Result<(), ApiError> {
+        let field = rhizome_request::field(text(&self.request, "field")?)?;
+        let path = text(&self.request, "path")?;
+        let stored = self.view.locate_field(path, &field)?;
+        if self.method == "text.edit" {
+            self.view.check_edit(path, &field, &"".into())?;
+        } else if self.method == "list.edit" {
+            let changes = self.request["changes"].as_array().into_iter().flatten();
+            let inserted = changes.filter_map(|change| change["insert"].as_array()).flatten();
+            let inserted = inserted.map(rhizome_request::value).collect::<Result<_, _>>()?;
+            self.view.check_edit(path, &field, &Value::Array(inserted))?;
+        }
+        self.request["field"] = stored.to_string().into();
+        self.locate("path")
     }
 
     fn batch(&mut self, exists: &dyn Fn(&str, &DocPath) -> bool) -> Result<(), ApiError> {

@@ -3,7 +3,7 @@
 use crate::invalid;
 use crate::schema::{Schema, known_keys, list};
 use rhizome_api::ApiError;
-use rhizome_block::{Block, Cid, Version, kind};
+use rhizome_block::{Block, Cid, kind};
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 
@@ -30,7 +30,7 @@ pub(crate) struct Lens {
 #[derive(Serialize)]
 struct LensBlock<'a> {
     k: LensKind,
-    v: Version<1>,
+    v: u8,
     from: Cid,
     to: Cid,
     ops: &'a [Json],
@@ -64,7 +64,8 @@ impl Chain {
         let mut head: Option<Block> = None;
         for (at, Lens { ops, .. }) in self.lenses.iter().enumerate().rev() {
             let (from, to, next) = (cids[at], cids[at + 1], head.map(|block| block.cid));
-            let block = Block::encode(&LensBlock { k: LensKind, v: Version, from, to, ops, next });
+            let v = if ops.iter().any(|op| op.get("widen").is_some()) { 2 } else { 1 };
+            let block = Block::encode(&LensBlock { k: LensKind, v, from, to, ops, next });
             head = Some(block.expect("JSON has a DAG-CBOR form"));
         }
         head.unwrap_or_else(|| self.schema.to_block())

@@ -4,6 +4,7 @@
 //! update at different times, so both run against the same documents.
 
 use crate::schema::{Field, Schema, Shape, name};
+use crate::{Chain, View};
 use rhizome_request::value_json;
 use rhizome_schema::{FieldPath, FieldType, Value};
 use serde_json::{Value as Json, json};
@@ -60,12 +61,30 @@ pub fn compare(old: &Schema, new: &Schema) -> Report {
     report
 }
 
+/// Warnings about fields that a revision keeps, but that its first lens cuts off from their values.
+#[must_use]
+pub fn hidden(chain: &Chain) -> Vec<String> {
+    let mut first = chain.clone();
+    first.lenses.truncate(1);
+    let Ok(view) = View::new(first) else { return Vec::new() };
+    let shadowed = view.shadowed().into_iter();
+    shadowed
+        .map(|(name, at)| format!("{name}: the lens hides the existing values of field `{at}`"))
+        .collect()
+}
+
 impl Report {
     fn fields(&mut self, name: &str, old: &Shape, new: &Shape, revision: u32) {
-        let mut removed: Vec<_> = old.iter().filter(|(at, _)| !new.contains_key(at)).collect();
-        let (mut ops, mut changes, mut hidden) = (Vec::new(), Vec::new(), Vec::new());
+        let gone = old.iter().filter(|(at, _)| !new.contains_key(at));
+        let mut removed: Vec<_> = gone.filter(|(at, it)| nested(at, it, new).is_none()).collect();
+        let (mut ops, mut changes) = (Vec::new(), Vec::new());
         for (path, after) in new {
             let at = path.to_string();
+            if let Some(before) = nested(path, after, old) {
+                changes.push(format!("`{before}` was replaced by `{at}`"));
+                ops.extend(before.is_inside(path).then(|| json!({ "widen": at })));
+                continue;
+            }
             let twin = removed.iter().position(|(_, before)| is_same_type(before, after));
             match (old.get(path), twin) {
                 (Some(before), _) if is_same_type(before, after) => {
@@ -78,12 +97,8 @@ impl Report {
                 (Some(before), _) => {
                     let (from, to) = (describe(before), describe(after));
                     changes.push(format!("`{at}` changed from {from} to {to}"));
-                    if let Some(op) = conversion(&at, before, after) {
-                        ops.push(op);
-                    } else {
-                        ops.extend(store_apart(path, after, revision));
-                        hidden.push((path, before));
-                    }
+                    let widen = || json!({ "widen": at });
+                    ops.push(conversion(&at, before, after).unwrap_or_else(widen));
                 }
                 (None, Some(twin)) => {
                     let (before, _) = removed.remove(twin);
@@ -100,12 +115,22 @@ impl Report {
             }
         }
         changes.extend(removed.iter().map(|(at, _)| format!("`{at}` was removed")));
-        let hidden = hidden.into_iter().chain(removed);
-        ops.extend(hidden.map(|(at, field)| with_default("hide", &at.to_string(), field)));
+        ops.extend(
+            removed.into_iter().map(|(at, field)| with_default("hide", &at.to_string(), field)),
+        );
         ops.iter_mut().for_each(|op| op["in"] = name.into());
         self.ops.append(&mut ops);
         self.documents.extend(changes.iter().map(|change| format!("{name}: field {change}")));
     }
+}
+
+/// A field of `shape` that lies inside this map, or the map that this field lies in.
+fn nested<'s>(path: &FieldPath, field: &Field, shape: &'s Shape) -> Option<&'s FieldPath> {
+    let is_map = |field: &Field| matches!(field.kind, FieldType::Map | FieldType::Any);
+    let found = shape.iter().find(|(at, other)| {
+        at.is_inside(path) && is_map(field) || path.is_inside(at) && is_map(other)
+    });
+    found.map(|(at, _)| at)
 }
 
 fn describe(field: &Field) -> String {
@@ -124,7 +149,8 @@ fn is_same_type(a: &Field, b: &Field) -> bool {
 fn conversion(at: &str, before: &Field, after: &Field) -> Option<Json> {
     let holds = |array: &Field, scalar: &Field| {
         let fits = [FieldType::Any, scalar.kind].contains(&array.items);
-        array.kind == FieldType::Array && scalar.kind != FieldType::Array && fits
+        let is_scalar = !matches!(scalar.kind, FieldType::Array | FieldType::Any);
+        array.kind == FieldType::Array && is_scalar && fits
     };
     if holds(before, after) || holds(after, before) {
         let verb = if holds(before, after) { "first" } else { "wrap" };
@@ -147,7 +173,7 @@ fn values(field: &Field) -> Vec<Value> {
     }
 }
 
-/// Stores a field that cannot be converted under a new name.
+/// Stores a new field under another name, because an old field is in its way.
 fn store_apart(path: &FieldPath, field: &Field, revision: u32) -> [Json; 2] {
     let apart = format!("v{revision}.{path}");
     [json!({ "move": [path.to_string(), apart] }), with_default("add", &apart, field)]

@@ -2,6 +2,7 @@
 
 mod formats;
 mod laws;
+mod revisions;
 
 use crate::{Call, Chain, View};
 use expect_test::expect;
@@ -83,6 +84,8 @@ fn refused_requests_name_the_field() {
         ["data.restore", { "path": "cards/1" }],
         ["data.set", { "path": event, "fields": { "type": "moved", "data": { "to": "b" } } }],
         ["data.set", { "path": event, "fields": { "type": "mved" } }],
+        ["data.set", { "path": "cards/new", "fields": { "votes": 1 }, "merge": true }],
+        ["list.edit", { "path": "cards/1", "field": "city", "changes": [{ "insert": [7] }] }],
     ]);
     let refused =
         |pair: &Json| call(pair[0].as_str().unwrap(), &pair[1]).err().unwrap().message + "\n";
@@ -103,6 +106,8 @@ fn refused_requests_name_the_field() {
         cannot restore through a schema: it would overwrite hidden fields
         cannot emit `moved` to stream `log`: field `to` must be one of ["a"], got "b"
         cannot emit `mved` to stream `log`: the schema has no such event type
+        cannot write cards/new: field `title` is required in a new document
+        cannot write cards/1: field `city` must have type text, got [7]
     "#]]
     .assert_eq(&String::from_iter(requests.as_array().unwrap().iter().map(refused)));
 }
@@ -153,7 +158,7 @@ fn invalid_lenses_are_refused() {
         `d`: the target has no such collection
         collection name `rhizome.schemas` is reserved
         no collection is named `d` at this step
-        expected one of move, map, add, hide, first, wrap
+        expected one of move, map, add, hide, first, wrap, widen
         no field is named `w` at this step
         `c`: field `y` has type int, but text in the target
         a numeric default must be zero, so that increments commute

@@ -78,7 +78,8 @@ const fn name(kind: FieldType) -> &'static str {
         FieldType::Reference => "import('@rhizome/sdk').DocumentRef",
         FieldType::GeoPoint => "import('@rhizome/sdk').GeoPoint",
         FieldType::Vector => "import('@rhizome/sdk').Vector",
-        FieldType::Map | FieldType::Blob => "Record<string, unknown>",
+        FieldType::Blob => "import('@rhizome/sdk').Attachment",
+        FieldType::Map => "Record<string, unknown>",
         FieldType::Array | FieldType::Any => "unknown",
     }
 }

@@ -19,7 +19,7 @@ use column::{Column, put};
 use rhizome_api::ApiError;
 use rhizome_api::schema::{CollectionUse, InstalledSchema};
 use rhizome_doc::{Doc, FieldOp, find};
-use rhizome_schema::{DocPath, FieldPath, Fields};
+use rhizome_schema::{DocPath, FieldPath, Fields, Value};
 use std::sync::Arc;
 
 /// Translates between an app's schema and the stored documents.
@@ -113,6 +113,41 @@ impl View {
             Ok(column.stored)
         });
         located.map_err(|why| violation(format!("{path}: {why}")))
+    }
+
+    /// Validates an edit of a collaborative field: `inserted` is a text, or an array of the new
+    /// elements.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the field or its elements have another type.
+    pub fn check_edit(
+        &self,
+        path: &str,
+        field: &FieldPath,
+        inserted: &Value,
+    ) -> Result<(), ApiError> {
+        let Some(table) = self.table(path)? else { return Ok(()) };
+        let checked = table.column(field).and_then(|column| column.write(Some(inserted)));
+        checked.map(drop).map_err(|why| violation(format!("cannot write {path}: {why}")))
+    }
+
+    /// The collections and fields that both the schema and the stored shape declare, but whose
+    /// stored values no field shows.
+    pub(crate) fn shadowed(&self) -> Vec<(&str, &FieldPath)> {
+        let mut found = Vec::new();
+        for table in self.tables.iter().filter(|table| table.app == self.app()) {
+            let shape =
+                self.chain.schemas().last().and_then(|it| it.collections.get(&table.stored));
+            for at in shape.into_iter().flat_map(|shape| shape.keys()) {
+                if table.columns.iter().any(|column| column.name == *at)
+                    && !table.columns.iter().any(|column| column.stored.overlaps(at))
+                {
+                    found.push((table.name.as_str(), at));
+                }
+            }
+        }
+        found
     }
 
     /// The app's path for a document stored in `app`, if the schema covers it.

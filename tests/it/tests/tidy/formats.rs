@@ -31,6 +31,7 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("joining", "conversations.md", "trunk/node/fixtures/joining-v1.cbor"),
     ("keys", "keys.md", "root/identity/fixtures/keys-v1.cbor"),
     ("lens", "schema.md", "trunk/lens/fixtures/lens-v1.cbor"),
+    ("lens", "schema.md", "trunk/lens/fixtures/lens-v2.cbor"),
     ("link", "linking.md", "root/identity/fixtures/link-02-hello.v1.cbor"),
     ("link-admitter", "linking.md", "root/identity/fixtures/link-00-admitter.v1.cbor"),
     ("link-newcomer", "linking.md", "root/identity/fixtures/link-01-newcomer.v1.cbor"),

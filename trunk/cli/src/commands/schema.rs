@@ -125,11 +125,11 @@ pub(super) async fn perform(command: SchemaCommand, context: &Context) -> Result
             print(json!(found), &render::schema::show(&found, &context.data), &[]);
         }
         SchemaCommand::Check { files, against } => {
-            let (breaking, lens) = compare(&files.read()?, against, context).await?;
+            let (breaking, lens, warnings) = compare(&files.read()?, against, context).await?;
             // Only the lens goes to standard output, so that it can be redirected to a file.
             context.must_say(&render::schema::checked(&breaking, lens.is_some()));
             let text = lens.as_ref().map(render::schema::lens).unwrap_or_default();
-            print(json!({ "breaking": breaking, "lens": lens }), &text, &[]);
+            print(json!({ "breaking": breaking, "lens": lens }), &text, &warnings);
             return Ok(if breaking.is_empty() { Exit::Ok } else { Exit::Conflict });
         }
         SchemaCommand::Export { schema, format } => {
@@ -166,12 +166,12 @@ pub(super) async fn perform(command: SchemaCommand, context: &Context) -> Result
     Ok(Exit::Ok)
 }
 
-/// The breaking changes that the given lenses do not cover, and a lens for them.
+/// The breaking changes that the given lenses do not cover, a lens for them, and warnings.
 async fn compare(
     new: &SchemaAddRequest,
     against: Option<String>,
     context: &Context,
-) -> Result<(Vec<String>, Option<Json>), ApiError> {
+) -> Result<(Vec<String>, Option<Json>, Vec<String>), ApiError> {
     let schema = Schema::from_json(&new.schema)?;
     let mut known = registry::imported_revisions();
     let old = if let Some(name) = against {
@@ -191,7 +191,7 @@ async fn compare(
     View::new(chain.clone())?;
     let Some(old) = old else {
         context.say("No earlier revision is installed. Name one with --against.");
-        return Ok((Vec::new(), None));
+        return Ok((Vec::new(), None, check::hidden(&chain)));
     };
     let check::Report { mut documents, events, ops } = check::compare(&old, &schema);
     // Two revisions also agree if their lenses end at the same stored shape.
@@ -200,7 +200,7 @@ async fn compare(
         documents.clear();
     }
     let lens = (!documents.is_empty()).then(|| json!({ "to": old.to_json(), "ops": ops }));
-    Ok(([documents, events].concat(), lens))
+    Ok(([documents, events].concat(), lens, check::hidden(&chain)))
 }
 
 impl Files {

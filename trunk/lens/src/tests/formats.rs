@@ -134,11 +134,9 @@ fn breaking_changes_come_with_a_lens_that_compiles() {
         {"add":"flag","default":false,"in":"todos"}
         {"add":"meta.city","default":"","in":"todos"}
         {"in":"todos","wrap":"owner"}
-        {"in":"todos","move":["rank","v2.rank"]}
-        {"add":"v2.rank","in":"todos"}
+        {"in":"todos","widen":"rank"}
         {"first":"tags","in":"todos"}
         {"in":"todos","move":["title","text"]}
-        {"hide":"rank","in":"todos"}
         {"hide":"extra","in":"todos"}
         {"hide":"meta.zip","in":"todos"}
     "#]]

@@ -13,6 +13,8 @@ pub(super) struct Column {
     pub target: Field,
     /// In the direction of a write.
     pub steps: Vec<Step>,
+    /// Whether the stored field also takes values that the target does not declare.
+    pub is_widened: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -30,7 +32,14 @@ pub(super) enum Step {
 impl Column {
     pub fn identity(name: &FieldPath, field: &Field) -> Self {
         let (declared, target) = (field.clone(), field.clone());
-        Self { name: name.clone(), declared, stored: name.clone(), target, steps: Vec::new() }
+        Self {
+            name: name.clone(),
+            declared,
+            stored: name.clone(),
+            target,
+            steps: Vec::new(),
+            is_widened: false,
+        }
     }
 
     /// The column for `field`, if that is this field or lies inside its unconverted map.
@@ -43,6 +52,17 @@ impl Column {
         let stored = FieldPath::new([self.stored.names(), rest].concat()).ok()?;
         (is_map(&self.declared) && is_map(&self.target) && self.keeps_operations())
             .then(|| Self { stored, ..Self::identity(field, &Field::ANY) })
+    }
+
+    pub fn set_target(&mut self, target: Field) {
+        let any = Field { required: target.required, ..Field::ANY };
+        self.target = if self.is_widened { any } else { target };
+    }
+
+    /// Whether a new document must have a value for this field.
+    pub fn needs_value(&self) -> bool {
+        let lacks_default = || self.read(None).is_none();
+        !self.is_read_only() && (self.target.required || self.declared.required && lacks_default())
     }
 
     pub fn is_read_only(&self) -> bool {

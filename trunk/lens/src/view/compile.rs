@@ -23,6 +23,7 @@ pub(super) fn chain(chain: &Chain) -> Result<Vec<Table>, String> {
         let next = compile(from, lens).map_err(context)?;
         for table in tables.iter_mut().filter(|table| table.app == from.app) {
             if let Some(next) = next.iter().find(|next| next.name == table.stored) {
+                check_widening(table, &next.app).map_err(context)?;
                 compose(table, next, lens.to.collections.get(&next.stored)).map_err(context)?;
             }
         }
@@ -84,7 +85,7 @@ fn rename(drafts: &mut [Draft], op: &Json) -> Result<(), String> {
 
 impl Draft {
     fn apply(&mut self, op: &Json) -> Result<(), String> {
-        let verbs = ["move", "map", "add", "hide", "first", "wrap"];
+        let verbs = ["move", "map", "add", "hide", "first", "wrap", "widen"];
         let verb = verbs.into_iter().find(|verb| op.get(verb).is_some());
         let verb = verb.ok_or_else(|| format!("expected one of {}", verbs.join(", ")))?;
         match verb {
@@ -111,6 +112,10 @@ impl Draft {
             ("add", _) => {
                 self.added.push(column.name.clone());
                 return default.map_or(Ok(()), |default| add_default(column, default));
+            }
+            ("widen", _) => {
+                column.is_widened = true;
+                return Ok(());
             }
             ("map", _) => (mapping(column, &op["values"])?, FieldType::Any, FieldType::Any),
             ("first", FieldType::Array) => return Err("the field must not be an array".to_owned()),
@@ -142,10 +147,13 @@ impl Draft {
             let unknown = "the target has no such collection".to_owned();
             return if is_touched { Err(unknown) } else { Ok(table) };
         };
+        check_widening(&table, &to.app)?;
         table.app.clone_from(&to.app);
         let target = self::table(&to.app, &table.stored, shape);
         for column in &mut table.columns {
             match target.column(&column.stored) {
+                Ok(found) if column.is_widened => column.set_target(found.declared),
+                Err(_) if spans_fields(column, &target) => {}
                 Ok(found) => connect(column, found.declared)?,
                 Err(_) if added.contains(&column.name) => check_free(&column.stored, shape)?,
                 Err(_) => {
@@ -166,6 +174,24 @@ impl Draft {
         }
         Ok(table)
     }
+}
+
+/// Only a collection's home app may change which values it stores.
+fn check_widening(table: &Table, home: &str) -> Result<(), String> {
+    match table.columns.iter().find(|column| column.is_widened && table.app != home) {
+        Some(column) => Err(format!("cannot `widen` field `{}` of another app", column.stored)),
+        None => Ok(()),
+    }
+}
+
+/// Whether a widened column is the map around fields of `table`, none of which is converted.
+fn spans_fields(column: &Column, table: &Table) -> bool {
+    let at = &column.stored;
+    let is_inside = |other: &&Column| other.name.is_inside(at) || other.stored.is_inside(at);
+    let mut inside = table.columns.iter().filter(is_inside).peekable();
+    column.is_widened
+        && inside.peek().is_some()
+        && inside.all(|other| other.name == other.stored && other.steps.is_empty())
 }
 
 /// Checks that a column's values fit the target's field.
@@ -192,7 +218,11 @@ fn compose(table: &mut Table, next: &Table, target: Option<&Shape>) -> Result<()
     for column in &mut table.columns {
         if let Ok(further) = next.column(&column.stored) {
             column.steps.extend(further.steps);
-            (column.stored, column.target) = (further.stored, further.target);
+            column.stored = further.stored;
+            column.is_widened |= further.is_widened;
+            column.set_target(further.target);
+        } else if spans_fields(column, next) {
+            column.set_target(Field::ANY);
         } else if next.columns.iter().any(|other| {
             other.name.overlaps(&column.stored) || other.stored.overlaps(&column.stored)
         }) {

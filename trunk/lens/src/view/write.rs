@@ -32,7 +32,9 @@ impl View {
     #[must_use]
     pub fn needs_lookup(&self, mutation: &Mutation) -> bool {
         let table = self.table(mutation.path.as_str()).ok().flatten();
-        matches!(mutation.op, Op::Set { .. }) && table.is_some_and(|table| !table.fills.is_empty())
+        let (Some(table), Op::Set { merge, .. }) = (table, &mutation.op) else { return false };
+        let is_partial = || Writing::of(table, &mutation.op).is_ok_and(|it| it.omitted().is_some());
+        !table.fills.is_empty() || !matches!(merge, Merge::None) && is_partial()
     }
 
     /// Translates the mutations of one batch. `exists` looks up a stored document. If it wrongly
@@ -204,8 +206,21 @@ impl<'a> Writing<'a> {
         Ok(())
     }
 
-    /// Adds the hidden fields of a new document.
+    /// A field that a new document needs, and that this mutation does not write.
+    fn omitted(&self) -> Option<&FieldPath> {
+        let is_written = |stored: &FieldPath| {
+            self.assigned.iter().any(|(at, value)| value.is_some() && at.overlaps(stored))
+                || self.operations.iter().any(|(at, _)| at.overlaps(stored))
+        };
+        let mut needed = self.table.columns.iter().filter(|column| column.needs_value());
+        needed.find(|column| !is_written(&column.stored)).map(|column| &column.name)
+    }
+
+    /// Checks that a new document has its required fields, and adds the hidden ones.
     fn fill(&mut self) -> Result<(), String> {
+        if let Some(at) = self.omitted() {
+            return Err(format!("field `{at}` is required in a new document"));
+        }
         for (at, fill) in self.table.fills.iter().cloned() {
             match fill {
                 Some(FieldOp::Assign(value)) => self.assigned.push((at, Some(value))),
