@@ -50,6 +50,8 @@ pub struct Links {
     advertised: BTreeMap<DeviceId, Vec<String>>,
     /// How much of the presence table each peer's current connection has carried.
     presence_cursors: BTreeMap<DeviceId, u64>,
+    /// An [`Addresses`] frame for each new connection. Only the dev server's replicas have one.
+    pub(crate) advertisement: Option<Vec<u8>>,
 }
 
 impl Links {
@@ -266,12 +268,17 @@ impl Replica {
         &mut self,
         clock: &mut Clock<'_>,
         link: LinkId,
-        channel: Channel,
+        mut channel: Channel,
     ) -> Result<(), ApiError> {
         let device = channel.peer();
         if let Some(older) = self.links.to(&device) {
             self.links.close(older);
             self.work(clock, Work::Input(Input::PeerDown(device)))?;
+        }
+        if let Some(frame) = &self.links.advertisement {
+            for packet in channel.seal(ADDRESS_STREAM, frame).unwrap_or_default() {
+                self.links.outgoing.push_back(Outgoing::Say(link, packet));
+            }
         }
         self.links.stages.insert(link, Stage::Open(Box::new(channel)));
         self.links.presence_cursors.remove(&device);

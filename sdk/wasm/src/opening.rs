@@ -3,6 +3,7 @@
 use crate::damage::Damage;
 use crate::index::SavedIndex;
 use crate::journal::StoreJournal;
+use crate::spaces::NO_SEALING_SECRET;
 use rhizome_engine::{Engine, EngineError, forget};
 use rhizome_identity::{DeviceKeys, Genesis};
 use rhizome_log::{Index, Spot};
@@ -48,7 +49,10 @@ pub fn open(
         forget(index).map_err(EngineError::from)?;
         since = None;
     }
-    let mine = ReplicaKeys::trusted(genesis.root(), keys.clone());
+    let mine = match *keys.sealing_secret() == NO_SEALING_SECRET {
+        true => ReplicaKeys::blind(genesis.root(), keys.signing.clone()),
+        false => ReplicaKeys::trusted(genesis.root(), keys.clone()),
+    };
     let mut engine = Engine::open(mine, genesis.clone(), index).map_err(EngineError::from)?;
     engine.refresh_counters(index)?;
     let begin = since.unwrap_or_else(|| store.start());

@@ -4,6 +4,7 @@
 //! operations take and return JSON, with bytes in hex. They are separate from the local API, which
 //! other tabs can call.
 
+mod cloud;
 mod connection;
 mod methods;
 mod platform;
@@ -12,6 +13,7 @@ mod rescue;
 mod routing;
 mod voter;
 
+pub(crate) use cloud::NO_SEALING_SECRET;
 pub(crate) use methods::{private_method, register};
 pub(crate) use platform::BrowserSpaces;
 
@@ -38,6 +40,7 @@ pub(crate) struct Spaces {
     platform: Option<Arc<BrowserSpaces>>,
     presence: Presence,
     inbox: Option<Inbox>,
+    conversations: Vec<(u64, cloud::Conversation)>,
     heads: Option<[Cid; 2]>,
     revision: u32,
     presence_revision: u32,
@@ -86,6 +89,9 @@ impl Browser {
     pub fn space_step(self: &Arc<Self>, name: &str, arguments: &str) -> Outcome {
         let arguments: Json = parsed(arguments)?;
         let space = || text(&arguments["space"])?.parse().map(IdentityId).map_err(|_| invalid());
+        if let Some(verb) = name.strip_prefix("cloud.") {
+            return self.with(|it, clock| it.cloud_step(clock, verb, &arguments))?;
+        }
         match name {
             "spaces.start" => {
                 let platform = BrowserSpaces::new(Arc::clone(self), arguments["isLocal"] == true);

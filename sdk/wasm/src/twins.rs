@@ -13,8 +13,19 @@ impl Replica {
     /// has it take the records with [`Replica::admitted`].
     pub fn twin(&mut self, clock: &mut Clock<'_>, name: &str) -> Result<Joined, ApiError> {
         let keys = DeviceKeys::from_bytes(&random(clock));
+        self.enroll(clock, keys, DeviceKind::Browser, name)
+    }
+
+    /// Admits the device with these keys.
+    pub(crate) fn enroll(
+        &mut self,
+        clock: &mut Clock<'_>,
+        keys: DeviceKeys,
+        kind: DeviceKind,
+        name: &str,
+    ) -> Result<Joined, ApiError> {
         let root = self.engine.replica().control().state().root();
-        let acceptance = Acceptance::of(&keys, root, DeviceKind::Browser);
+        let acceptance = Acceptance::of(&keys, root, kind);
         let signature = acceptance.sign(&keys.signing);
         let admit = Command::Admit { acceptance, signature, name: name.to_owned() };
         self.tickets += 1;

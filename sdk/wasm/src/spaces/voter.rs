@@ -16,9 +16,18 @@ impl Replica {
     /// The response to a `frame` from the device `caller`.
     pub(super) fn respond(&mut self, clock: &mut Clock<'_>, arguments: &Json) -> Outcome {
         let caller = text(&arguments["caller"])?.parse().map_err(|_| invalid())?;
+        let request = Request::from_bytes(&unhex(&arguments["frame"])?)?;
+        Ok(hex(&self.respond_as_voter(clock, caller, request)?.to_bytes()))
+    }
+
+    pub(super) fn respond_as_voter(
+        &mut self,
+        clock: &mut Clock<'_>,
+        caller: DeviceId,
+        request: Request,
+    ) -> Result<Response, ApiError> {
         let control = self.engine.replica().control();
         let space = control.state().space().ok_or_else(error::unexpected)?;
-        let request = Request::from_bytes(&unhex(&arguments["frame"])?)?;
         let response = match (request, space.check_key(&caller, clock().now_ms)) {
             (Request::Proposals(request), _) => self.serve_inbox(caller, request)?,
             (_, Err(rule)) => Response::Refused(rule),
@@ -39,7 +48,7 @@ impl Replica {
             }
             _ => return Err(error::unexpected()),
         };
-        Ok(hex(&response.to_bytes()))
+        Ok(response)
     }
 
     pub(super) fn serve_inbox(
