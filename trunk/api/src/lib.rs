@@ -64,6 +64,7 @@ pub mod site;
 pub mod snapshot;
 pub mod social;
 mod socket;
+pub mod social_admin;
 pub mod space;
 pub mod status;
 mod stream;

@@ -14,6 +14,10 @@ use crate::reducer::{
     ReducerEvent, ReducerListAnswer, ReducerRequest, ReducerState, ReducerVerified,
 };
 use crate::schema::{InstalledSchema, SchemaAddRequest, SchemaListAnswer};
+use crate::social_admin::{
+    DismissReportRequest, DomainBlockRequest, ModerationAnswer, SocialDomainRequest,
+    SocialOverview, SuspensionRequest,
+};
 use crate::touch::PathsVisitor;
 use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
@@ -485,6 +489,30 @@ methods! {
         { apps: No, space: No, lens: No, console: No, audit: Yes };
     /// Deletes a site that is not being served, and frees its name.
     AdminSiteDelete = "admin.site.delete": site::SiteRequest => site::Site
+        { apps: No, space: No, lens: No, console: No, audit: Yes };
+    /// Lists a host's fediverse domains, accounts, blocks and reports.
+    AdminSocialStatus = "admin.social.status": Empty => SocialOverview
+        { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Lets a domain's tenants have fediverse accounts.
+    AdminSocialEnable = "admin.social.enable": SocialDomainRequest => ModerationAnswer
+        { apps: No, space: No, lens: No, console: No, audit: Yes };
+    /// Stops serving a domain's fediverse accounts, and keeps their data.
+    AdminSocialDisable = "admin.social.disable": SocialDomainRequest => ModerationAnswer
+        { apps: No, space: No, lens: No, console: No, audit: Yes };
+    /// Stops all exchange with remote domains.
+    AdminSocialBlock = "admin.social.block": DomainBlockRequest => ModerationAnswer
+        { apps: No, space: No, lens: No, console: No, audit: Yes };
+    /// Lifts domain blocks.
+    AdminSocialUnblock = "admin.social.unblock": DomainBlockRequest => ModerationAnswer
+        { apps: No, space: No, lens: No, console: No, audit: Yes };
+    /// Stops serving a fediverse account, and keeps its data.
+    AdminSocialSuspend = "admin.social.suspend": SuspensionRequest => ModerationAnswer
+        { apps: No, space: No, lens: No, console: No, audit: Yes };
+    /// Lifts a suspension.
+    AdminSocialResume = "admin.social.resume": SuspensionRequest => ModerationAnswer
+        { apps: No, space: No, lens: No, console: No, audit: Yes };
+    /// Deletes a report.
+    AdminSocialDismiss = "admin.social.dismiss": DismissReportRequest => ModerationAnswer
         { apps: No, space: No, lens: No, console: No, audit: Yes };
 
     /// Creates a token for reading the identity's encrypted blocks from a cloud peer's gateway.

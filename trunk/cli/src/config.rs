@@ -56,6 +56,8 @@ pub(crate) struct PodConfig {
     pub(crate) tick_token_file: Option<PathBuf>,
     /// Addresses or CIDR ranges of the proxies whose `X-Forwarded-For` is trusted.
     pub(crate) trusted_proxies: Option<Vec<String>>,
+    /// Private CIDR ranges that fediverse requests may reach.
+    pub(crate) social_networks: Option<Vec<String>>,
     /// The host name of the admin pages. Without it, they are served on loopback only.
     pub(crate) admin_domain: Option<String>,
     /// A host's bucket and secret; `host-storage.json` in the pod's folder by default.
@@ -109,6 +111,7 @@ impl PodConfig {
             tick_interval_s: self.tick_interval_s.or(next.tick_interval_s),
             tick_token_file: self.tick_token_file.or(next.tick_token_file),
             trusted_proxies: self.trusted_proxies.or(next.trusted_proxies),
+            social_networks: self.social_networks.or(next.social_networks),
             admin_domain: self.admin_domain.or(next.admin_domain),
             storage_file: self.storage_file.or(next.storage_file),
             node_address: self.node_address.or(next.node_address),
@@ -169,6 +172,8 @@ impl PodConfig {
             )?,
             tick_token_file: text("RHIZOME_TICK_TOKEN_FILE")?.map(PathBuf::from),
             trusted_proxies: text("RHIZOME_TRUSTED_PROXIES")?
+                .map(|all| all.split(',').map(|one| one.trim().into()).collect()),
+            social_networks: text("RHIZOME_SOCIAL_NETWORKS")?
                 .map(|all| all.split(',').map(|one| one.trim().into()).collect()),
             storage_file: text("RHIZOME_STORAGE_FILE")?.map(PathBuf::from),
             node_address: text("RHIZOME_NODE_ADDRESS")?,

@@ -34,7 +34,7 @@ const EXCLUDED: [&str; 8] = [
 ];
 
 /// The notes that are also copied to the directory.
-const LISTED: [&str; 2] = [DOMAIN_NOTE, "site-bytes"];
+const LISTED: [&str; 3] = [DOMAIN_NOTE, "site-bytes", "social-bytes"];
 
 /// Measures a tenant whose store is on this disk.
 pub(crate) fn usage(home: &IdentityHome) -> Usage {

@@ -40,6 +40,15 @@ pub fn card(node: &Node, host: &str, name: &str) -> Result<Card, ApiError> {
     find(node, host, name).map(|(card, _)| card)
 }
 
+/// A tenant's name at a domain, if it has claimed one.
+///
+/// # Errors
+///
+/// Fails if the handles cannot be read.
+pub fn name_of(node: &Node, tenant: &Identity, domain: &str) -> Result<Option<String>, ApiError> {
+    registry::name_of(node, tenant, domain)
+}
+
 /// Stores an item that anyone sent to a name.
 ///
 /// # Errors

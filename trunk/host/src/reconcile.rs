@@ -14,7 +14,8 @@ use rhizome_node::Node;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::pin::Pin;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, sleep, timeout_at};
@@ -36,11 +37,16 @@ pub struct Report {
     pub errors: Vec<String>,
 }
 
+/// Starts another crate's steps, and returns a future that waits for them until the deadline. They
+/// have their own permits, so they cannot delay certificates.
+pub type ExtraSteps = fn(&Node, Instant) -> Pin<Box<dyn Future<Output = Report> + Send>>;
+
 pub(crate) struct Reconciler {
     started: Instant,
     wake: Notify,
     permits: Semaphore,
     progress: Mutex<Progress>,
+    extra: OnceLock<ExtraSteps>,
 }
 
 #[derive(Default)]
@@ -56,7 +62,13 @@ struct Running(Node, Step);
 impl Default for Reconciler {
     fn default() -> Self {
         let permits = Semaphore::new(CONCURRENT_STEPS_MAX);
-        Self { started: Instant::now(), wake: Notify::new(), permits, progress: Mutex::default() }
+        Self {
+            started: Instant::now(),
+            wake: Notify::new(),
+            permits,
+            progress: Mutex::default(),
+            extra: OnceLock::new(),
+        }
     }
 }
 
@@ -75,7 +87,9 @@ pub async fn tick(node: &Node, budget: Duration) -> Report {
     let mut steps = plan(&observed, now(node));
     steps.retain(|step| progress(node).running.insert(step.clone()));
     let start = |step| node.tasks().spawn(run_step(Running(node.clone(), step)));
-    for task in steps.into_iter().map(start).collect::<Vec<_>>() {
+    let tasks: Vec<_> = steps.into_iter().map(start).collect();
+    let extra = node.state::<Reconciler>().extra.get().map(|start| start(node, deadline));
+    for task in tasks {
         match timeout_at(deadline, task).await {
             Ok(Ok(Some(Ok(())))) => report.completed += 1,
             Ok(Ok(Some(Err(error)))) => report.errors.push(error),
@@ -83,8 +97,19 @@ pub async fn tick(node: &Node, budget: Duration) -> Report {
             Err(_) => {}
         }
     }
-    report.running = progress(node).running.len();
+    if let Some(extra) = extra {
+        let Report { completed, running, errors } = extra.await;
+        report.completed += completed;
+        report.running = running;
+        report.errors.extend(errors);
+    }
+    report.running += progress(node).running.len();
     report
+}
+
+/// Makes every tick also run `steps`.
+pub fn set_extra_steps(node: &Node, steps: ExtraSteps) {
+    assert!(node.state::<Reconciler>().extra.set(steps).is_ok(), "extra steps are set twice");
 }
 
 /// Reads the domains and certificates into this node's caches, and logs any failure.

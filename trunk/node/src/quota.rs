@@ -12,7 +12,7 @@
 mod account;
 mod duplicates;
 
-pub use account::{charged_bytes, set_site_bytes, site_bytes};
+pub use account::{charged_bytes, set_site_bytes, set_social_bytes, site_bytes, social_bytes};
 pub(crate) use duplicates::duplicate_bytes;
 
 use rhizome_block::{Cid, Codec};

@@ -24,6 +24,8 @@ pub struct PodSettings {
     pub tick_token_file: Option<PathBuf>,
     /// Addresses or CIDR ranges of the reverse proxies whose `X-Forwarded-For` is trusted.
     pub trusted_proxies: Vec<String>,
+    /// Private CIDR ranges that fediverse requests may reach, besides public addresses.
+    pub social_networks: Vec<String>,
     /// The host name at which the `browsers` address serves the admin pages.
     pub admin_domain: Option<String>,
     /// A host's bucket and secret; `host-storage.json` in the pod's folder by default.

@@ -52,6 +52,24 @@ pub(super) fn find(node: &Node, host: &str, name: &str) -> Result<Option<Claim>,
     lookup(node, ADVERTISED_KEY, name)
 }
 
+pub(super) fn name_of(
+    node: &Node,
+    tenant: &Identity,
+    domain: &str,
+) -> Result<Option<String>, ApiError> {
+    let own = server_name(&tenant.id());
+    for key in [format!("{PREFIX}{domain}").as_str(), ADVERTISED_KEY] {
+        cache(node).remove(key);
+        let Stored { handles } = records::read(node, key)?.unwrap_or_default();
+        if let Some((name, _)) = handles.into_iter().find(|(_, claim)| claim.tenant == own)
+            && find(node, domain, &name)?.is_some_and(|claim| claim.tenant == own)
+        {
+            return Ok(Some(name));
+        }
+    }
+    Ok(None)
+}
+
 /// Gives a tenant a name in its domain, in place of its earlier one, and returns the handle.
 pub(super) fn claim(
     node: &Node,

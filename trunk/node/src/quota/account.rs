@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 const SITE_BYTES_NOTE: &str = "site-bytes";
+const SOCIAL_BYTES_NOTE: &str = "social-bytes";
 
 /// The tenant that pays for `home`, and its terms. An operator can give a space its own quota.
 pub(super) fn payer(home: &IdentityHome, meta: &IdentityMeta) -> Option<(IdentityHome, Tenancy)> {
@@ -26,13 +27,23 @@ pub fn charged_bytes(tenant: &IdentityHome) -> u64 {
     let mut spaces = tenant.sponsored();
     spaces.retain(|space| space.meta().ok().and_then(|meta| meta.tenancy?.quota_bytes).is_none());
     let stores = spaces.iter().chain([tenant]).map(IdentityHome::stored_bytes);
-    stores.sum::<u64>().saturating_add(site_bytes(tenant))
+    stores.sum::<u64>().saturating_add(site_bytes(tenant)).saturating_add(social_bytes(tenant))
 }
 
 /// The part of [`charged_bytes`] that published sites use.
 #[must_use]
 pub fn site_bytes(tenant: &IdentityHome) -> u64 {
-    let note = tenant.note(SITE_BYTES_NOTE).and_then(|bytes| String::from_utf8(bytes).ok());
+    noted_bytes(tenant, SITE_BYTES_NOTE)
+}
+
+/// The part of [`charged_bytes`] that a fediverse account uses.
+#[must_use]
+pub fn social_bytes(tenant: &IdentityHome) -> u64 {
+    noted_bytes(tenant, SOCIAL_BYTES_NOTE)
+}
+
+fn noted_bytes(tenant: &IdentityHome, name: &str) -> u64 {
+    let note = tenant.note(name).and_then(|bytes| String::from_utf8(bytes).ok());
     note.and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
@@ -42,8 +53,21 @@ pub fn site_bytes(tenant: &IdentityHome) -> u64 {
 ///
 /// Fails if the tenant's folder cannot be written.
 pub fn set_site_bytes(tenant: &IdentityHome, bytes: u64) -> Result<(), HomeError> {
-    if site_bytes(tenant) != bytes {
-        tenant.write_note(SITE_BYTES_NOTE, bytes.to_string().as_bytes())?;
+    note_bytes(tenant, SITE_BYTES_NOTE, bytes)
+}
+
+/// Records the size of a tenant's fediverse account.
+///
+/// # Errors
+///
+/// Fails if the tenant's folder cannot be written.
+pub fn set_social_bytes(tenant: &IdentityHome, bytes: u64) -> Result<(), HomeError> {
+    note_bytes(tenant, SOCIAL_BYTES_NOTE, bytes)
+}
+
+fn note_bytes(tenant: &IdentityHome, name: &str, bytes: u64) -> Result<(), HomeError> {
+    if noted_bytes(tenant, name) != bytes {
+        tenant.write_note(name, bytes.to_string().as_bytes())?;
         counter(tenant).store(charged_bytes(tenant), Ordering::Relaxed);
     }
     Ok(())
