@@ -88,6 +88,12 @@ pub(crate) struct PodConfig {
     pub(crate) host_bandwidth: Option<limits::Bandwidth>,
     /// The memory that a host tries to stay within.
     pub(crate) host_memory: Option<limits::HostMemory>,
+    /// HTTP requests that the `browsers` address serves at a time.
+    pub(crate) host_requests: Option<std::num::NonZeroU64>,
+    /// New site certificates per tenant and week; 0 is unlimited.
+    pub(crate) tenant_certificates: Option<u64>,
+    /// New site certificates per registered domain and week; 0 is unlimited.
+    pub(crate) site_certificates: Option<u64>,
     /// Where to show figures for Prometheus; nowhere by default. Whoever can connect there learns
     /// how busy this pod is.
     pub(crate) metrics: Option<SocketAddr>,
@@ -126,6 +132,9 @@ impl PodConfig {
             tenant_memory: self.tenant_memory.or(next.tenant_memory),
             host_bandwidth: self.host_bandwidth.or(next.host_bandwidth),
             host_memory: self.host_memory.or(next.host_memory),
+            host_requests: self.host_requests.or(next.host_requests),
+            tenant_certificates: self.tenant_certificates.or(next.tenant_certificates),
+            site_certificates: self.site_certificates.or(next.site_certificates),
             metrics: self.metrics.or(next.metrics),
             keep_history: self.keep_history.or(next.keep_history),
         }
@@ -189,6 +198,9 @@ impl PodConfig {
             tenant_memory: limits::variable(text, "RHIZOME_TENANT_MEMORY")?,
             host_bandwidth: limits::variable(text, "RHIZOME_HOST_BANDWIDTH")?,
             host_memory: limits::variable(text, "RHIZOME_HOST_MEMORY")?,
+            host_requests: limits::variable(text, "RHIZOME_HOST_REQUESTS")?,
+            tenant_certificates: limits::variable(text, "RHIZOME_TENANT_CERTIFICATES")?,
+            site_certificates: limits::variable(text, "RHIZOME_SITE_CERTIFICATES")?,
             metrics: parsed(text("RHIZOME_METRICS")?, "RHIZOME_METRICS", "an address")?,
             keep_history: parsed(
                 text("RHIZOME_KEEP_HISTORY")?,

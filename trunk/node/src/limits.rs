@@ -5,11 +5,13 @@
 //!
 //! - `account`: the budgets of a tenant, an address or the whole host
 //! - `connection`: charges one connection to its account
+//! - `contention`: whether another tenant is writing interactively
 //! - `memory`: the memory use of the process
 //! - `notice`: tells devices which limit slows them
 
 mod account;
 mod connection;
+mod contention;
 mod memory;
 mod notice;
 
@@ -51,6 +53,13 @@ pub struct HostLimits {
     pub host_bandwidth: u64,
     /// The memory of the process, in bytes. `None` is the limit of its cgroup or machine.
     pub host_memory: Option<u64>,
+    /// HTTP requests in progress on the public listener. Each needs up to 200 kB of memory.
+    pub host_requests: u64,
+    /// New site certificates per tenant and week.
+    pub tenant_certificates: u64,
+    /// New site certificates per registered domain and week. The rest of the certificate
+    /// authority's allowance is left for the operator's own names.
+    pub site_certificates: u64,
 }
 
 impl HostLimits {
@@ -67,6 +76,9 @@ impl Default for HostLimits {
             tenant_memory: 256 << 20,
             host_bandwidth: 0,
             host_memory: None,
+            host_requests: 4_096,
+            tenant_certificates: 5,
+            site_certificates: 40,
         }
     }
 }

@@ -52,6 +52,9 @@ impl PodConfig {
             tenant_rate: Some(limits.tenant_rate),
             tenant_burst_s: limits.tenant_burst_s.try_into().ok(),
             tenant_memory: Some(Size(limits.tenant_memory)),
+            host_requests: limits.host_requests.try_into().ok(),
+            tenant_certificates: Some(limits.tenant_certificates),
+            site_certificates: Some(limits.site_certificates),
             ..Self::default()
         }
     }
@@ -64,6 +67,9 @@ impl PodConfig {
         limits.tenant_memory = self.tenant_memory.map_or(limits.tenant_memory, |it| it.0);
         limits.host_bandwidth = self.host_bandwidth.map_or(limits.host_bandwidth, |it| it.0);
         limits.host_memory = self.host_memory.map(|it| it.0);
+        limits.host_requests = self.host_requests.map_or(limits.host_requests, u64::from);
+        limits.tenant_certificates = self.tenant_certificates.unwrap_or(limits.tenant_certificates);
+        limits.site_certificates = self.site_certificates.unwrap_or(limits.site_certificates);
         limits
     }
 }

@@ -1,6 +1,7 @@
 //! The budgets that connections share. They outlive connections, so reconnecting gains nothing.
 
 use super::connection::ConnectionMeter;
+use super::contention::RecentWriters;
 use super::memory::{Memory, Pressure};
 use super::{HostLimits, Limit, lock};
 use rhizome_net::{Pause, Usage};
@@ -13,6 +14,9 @@ use tokio::sync::watch;
 
 /// A tenant's upload rate under memory pressure: enough for interactive use, but not for imports.
 const PRESSURE_BYTES_PER_S: u64 = 256 << 10;
+
+/// The burst of events that remains while other tenants write: about one full run.
+const CONTENDED_BURST_S: u64 = 2;
 
 const BUFFER_CHECK_INTERVAL: Duration = Duration::from_millis(20);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
@@ -45,6 +49,9 @@ pub(super) struct Host {
     started: Instant,
     received: Rate,
     sent: Rate,
+    writers: Mutex<RecentWriters>,
+    /// A tenant's events per second while others write: its rate for each core but one.
+    contended_rate: u64,
     pub(super) memory: Memory,
 }
 
@@ -66,7 +73,10 @@ pub(super) struct Accounts {
 
 impl Accounts {
     pub(super) fn new(limits: HostLimits) -> Self {
+        let cores = std::thread::available_parallelism().map_or(1, |it| it.get() as u64);
         let host = Host {
+            writers: Mutex::default(),
+            contended_rate: limits.tenant_rate.saturating_mul((cores - 1).max(1)),
             started: Instant::now(),
             received: Rate::new(limits.host_bandwidth, 1),
             sent: Rate::new(limits.host_bandwidth, 1),
@@ -93,6 +103,7 @@ pub(super) struct Account {
     messages: Rate,
     /// Separate from `messages`, so that an import does not delay Raft's heartbeats.
     events: Rate,
+    contended_events: Rate,
     under_pressure: Rate,
     /// The time of the next buffer check, and the connections.
     connections: Mutex<(Duration, Vec<Weak<ConnectionMeter>>)>,
@@ -109,6 +120,7 @@ impl Account {
             sent: rate(host.limits.tenant_bandwidth),
             messages: rate(host.limits.tenant_rate),
             events: rate(host.limits.tenant_rate),
+            contended_events: Rate::new(host.contended_rate, CONTENDED_BURST_S),
             under_pressure: Rate::new(PRESSURE_BYTES_PER_S, 1),
             connections: Mutex::default(),
             throttled: watch::Sender::default(),
@@ -157,7 +169,21 @@ impl Account {
     }
 
     pub(super) fn charge_events(&self, events: usize) -> Option<Duration> {
-        self.note(Limit::TenantRate, self.events.reserve(self.host.started.elapsed(), events))
+        let now = self.host.started.elapsed();
+        let mut delay = self.events.reserve(now, events);
+        if lock(&self.host.writers).has_other_than(self.id(), now) {
+            delay = delay.max(self.contended_events.reserve(now, events));
+        }
+        self.note(Limit::TenantRate, delay)
+    }
+
+    /// Suspends the bursts of the other accounts for a moment.
+    pub(super) fn note_interactive_write(&self) {
+        lock(&self.host.writers).note(self.id(), self.host.started.elapsed());
+    }
+
+    fn id(&self) -> usize {
+        std::ptr::from_ref(self).addr()
     }
 
     /// Records and returns a delay, unless it is zero.
@@ -219,6 +245,17 @@ mod tests {
         assert_eq!(limit_after(&tenant(&all, "ana"), Usage::Sent(1)), None);
         assert_eq!(upload("bo", 1000), None);
         assert_eq!(upload("bo", 1 << 30), Some(Limit::HostBandwidth));
+    }
+
+    #[test]
+    fn a_burst_yields_to_another_tenants_writes() {
+        let all = Accounts::new(HostLimits { tenant_burst_s: 1 << 30, ..HostLimits::default() });
+        let (ana, bo) = (tenant(&all, "ana"), tenant(&all, "bo"));
+        ana.note_interactive_write();
+        assert_eq!(ana.charge_events(1 << 30), None);
+        lock(&all.host.writers).note(bo.id(), Duration::from_secs(3600));
+        assert!(ana.charge_events(1 << 30).is_some());
+        assert_eq!(bo.charge_events(1), None);
     }
 
     #[cfg(target_os = "linux")]

@@ -20,6 +20,9 @@ const QUEUED_BYTES_MAX: usize = 1 << 20;
 /// A run is charged in parts, so that it does not hold up the tenant's other devices.
 const EVENTS_PER_CHARGE: usize = 64;
 
+/// A longer run is part of a bulk upload.
+const INTERACTIVE_EVENTS_MAX: usize = 8;
+
 /// The meters of tenants' sessions, by connection number.
 #[derive(Default)]
 pub(super) struct Sessions(Mutex<BTreeMap<u64, Arc<ConnectionMeter>>>);
@@ -150,6 +153,9 @@ pub async fn admit_message(
     }
     let Some(meter) = Sessions::find(node, connection) else { return false };
     let events = if let Message::Run { run } = message { run.events() } else { 0 };
+    if let (1..=INTERACTIVE_EVENTS_MAX, Some(tenant)) = (events, meter.tenant.get()) {
+        tenant.note_interactive_write();
+    }
     for charged in (0..events).step_by(EVENTS_PER_CHARGE) {
         if let Some(delay) = meter.account().charge_events(EVENTS_PER_CHARGE.min(events - charged))
             && tokio::time::timeout(delay, meter.closing.cancelled()).await.is_ok()
