@@ -17,8 +17,8 @@ pub const SORT_KEYS: [(&str, &str); 5] = [
 /// The share of its quota from which a tenant counts as nearly full.
 pub(crate) const NEARLY_FULL_PERCENT: u64 = 90;
 
-const HEADER: &str =
-    "measured_at,account,id,name,domain,bytes,quota_bytes,since,last_seen,removed_at";
+const HEADER: &str = "measured_at,account,id,name,domain,bytes,quota_bytes,since,\
+     last_seen,removed_at,site_served_bytes";
 
 /// Sorts by one of [`SORT_KEYS`], or else by size. Removed tenants come last.
 pub fn sort(tenants: &mut [Tenant], key: &str) {
@@ -40,7 +40,7 @@ pub fn csv(report: &UsageReport) -> String {
         .quote_style(csv::QuoteStyle::NonNumeric)
         .from_writer(format!("{HEADER}\n").into_bytes());
     let time = |ms: Option<u64>| ms.map(moment).unwrap_or_default();
-    for TenantUsage { account, tenant } in &report.tenants {
+    for TenantUsage { account, tenant, site_served_bytes } in &report.tenants {
         let row = [
             moment(report.measured_ms),
             inert(account),
@@ -52,6 +52,7 @@ pub fn csv(report: &UsageReport) -> String {
             time(tenant.since_ms),
             time(tenant.heard_ms),
             time(tenant.removed_ms),
+            site_served_bytes.unwrap_or(0).to_string(),
         ];
         writer.write_record(row).expect("rows have equal lengths");
     }

@@ -10,6 +10,13 @@ pub struct AddDomainRequest {
     pub name: String,
 }
 
+/// Orders a failed or postponed certificate now.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct RetryCertificateRequest {
+    /// The DNS name of a domain, a site or another service of this host.
+    pub name: String,
+}
+
 /// Removes a domain and its certificate.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct RemoveDomainRequest {
@@ -48,6 +55,30 @@ pub struct DomainCertificate {
     /// Why the last attempt failed.
     #[serde(default)]
     pub last_error: Option<String>,
+}
+
+impl DomainCertificate {
+    /// The state as text for people.
+    #[must_use]
+    pub const fn label(&self, now_ms: u64) -> &'static str {
+        match (self.expires_ms, &self.last_error) {
+            (Some(end), _) if end <= now_ms => "expired",
+            (Some(_), None) => "valid",
+            (Some(_), Some(_)) => "renewal failed",
+            (None, None) => "pending",
+            (None, Some(_)) => "failed",
+        }
+    }
+
+    /// The state and its cause, unless the certificate is valid and its last order succeeded.
+    #[must_use]
+    pub fn problem(&self, now_ms: u64) -> Option<String> {
+        let label = self.label(now_ms);
+        match &self.last_error {
+            Some(error) => Some(format!("certificate {label}: {error}")),
+            None => (self.expires_ms <= Some(now_ms)).then(|| format!("certificate {label}")),
+        }
+    }
 }
 
 /// The names that a host serves.

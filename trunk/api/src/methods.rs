@@ -4,6 +4,7 @@ use crate::cache::{CacheContents, CacheReadRequest, CacheWriteRequest, CacheWrit
 use crate::changes;
 use crate::dav::{DavAccount, DavAddRequest, DavEnableRequest, DavListenRequest, DavListener};
 use crate::domain::{AddDomainRequest, Domain, DomainsAnswer, RemoveDomainRequest};
+use crate::domain::{DomainCertificate, RetryCertificateRequest};
 use crate::draft::{DraftAnswer, DraftRequest};
 use crate::events::{EmitRequest, StreamPage, StreamReadRequest};
 use crate::method::{Empty, Method, NoEvent, Visitor};
@@ -271,6 +272,9 @@ methods! {
     /// Lists the domains and certificates.
     DomainList = "admin.domain.list": Empty => DomainsAnswer
         { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Orders a failed or postponed certificate now, regardless of backoff and weekly limits.
+    DomainRetry = "admin.domain.retry": RetryCertificateRequest => DomainCertificate
+        { apps: No, space: No, lens: No, console: No, audit: Yes };
     /// Removes a domain and deletes its certificate.
     DomainRemove = "admin.domain.remove": RemoveDomainRequest => Domain
         { apps: No, space: No, lens: No, console: No, audit: Yes };

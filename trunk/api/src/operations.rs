@@ -38,6 +38,9 @@ pub struct TenantUsage {
     pub account: String,
     /// Its usage and quota.
     pub tenant: Tenant,
+    /// The running total of bytes that all nodes served for its sites. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub site_served_bytes: Option<u64>,
 }
 
 /// The result of a health check.

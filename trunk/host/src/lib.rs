@@ -19,6 +19,7 @@ mod methods;
 pub mod reconcile;
 pub mod records;
 mod recovery;
+pub mod site_traffic;
 pub mod sponsoring;
 pub mod tenants;
 
@@ -38,6 +39,7 @@ pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_state(reconcile::Reconciler::default());
     features.add_state(handles::Handles::default());
     features.add_state(arrivals::Arrivals::default());
+    features.add_state(site_traffic::Unsaved::default());
     methods::register(features);
     // Existing tenants can recover even if the pod was started without `--host`.
     if options.host || rhizome_home::is_host(&options.dir) {
@@ -52,6 +54,7 @@ pub fn register(features: &mut Features, options: &PodOptions) {
 pub fn start(node: &Node) {
     if node.options().host {
         node.tasks().spawn(reconcile::run(node.clone()));
+        node.tasks().spawn_graceful(site_traffic::run(node.clone()));
         node.tasks().spawn(idle::keep(node.clone()));
     }
 }

@@ -1,7 +1,7 @@
 //! A host's usage report, health checks and audit log.
 
 use super::require_host;
-use crate::{audit, health, tenants};
+use crate::{audit, health, site_traffic, tenants};
 use rhizome_api::operations::{
     AuditLogAnswer, AuditLogRequest, HostBackup, HostHealth, TenantUsage, UsageReport,
 };
@@ -38,13 +38,15 @@ fn measure(node: &Node) -> Result<UsageReport, ApiError> {
     let mut report = UsageReport { measured_ms: clock::now_ms(), tenants: Vec::new() };
     let homes = node.home().identities()?.into_iter().chain(tenants::removed(node)?);
     let homes: BTreeMap<_, _> = homes.map(|home| (home.folder_name(), home)).collect();
+    let mut traffic = site_traffic::totals(node)?;
     for tenant in tenants::list(node)? {
         let home = homes.get(&tenant.id);
         let sponsor = home.and_then(IdentityHome::sponsor);
         // The id of a removed tenant ends with `-` and the time of its removal.
         let own = || tenant.id.split('-').next().unwrap_or_default().to_owned();
         let account = sponsor.as_ref().map_or_else(own, IdentityHome::folder_name);
-        report.tenants.push(TenantUsage { account, tenant });
+        let site_served_bytes = traffic.remove(&own());
+        report.tenants.push(TenantUsage { account, tenant, site_served_bytes });
     }
     Ok(report)
 }
