@@ -230,9 +230,26 @@ impl Membership {
         device.is_some_and(|one| one.certificate.body().kind == DeviceKind::Browser)
     }
 
-    /// A removed device could forge a checkpoint for a host, and an app controls a browser.
+    /// A removed device could forge a checkpoint for a host.
     pub(crate) fn vouches_for_checkpoints(&self, author: &DeviceId) -> bool {
-        self.control.state().is_custodian(author) && !self.is_browser(author)
+        self.control.state().is_live(author) && self.vouched_for_checkpoints(author)
+    }
+
+    /// Whether a device's checkpoints are trusted, or were until its removal. An app controls a
+    /// browser, so only an identity's admin browser counts: it could enroll a fake pod anyway.
+    pub(crate) fn vouched_for_checkpoints(&self, author: &DeviceId) -> bool {
+        let state = self.control.state();
+        let is_admin = state.device(author).is_some_and(|it| it.certificate.may(Capability::Admin));
+        state.was_custodian(author) && (!self.is_browser(author) || is_admin && !state.is_space())
+    }
+
+    /// Whether `device`, while it has no data, may start from a checkpoint of the removed `author`.
+    /// That may be the only copy, which a pod restores too when it is given the recovery kit.
+    pub(crate) fn may_recover_from(&self, device: &DeviceId, author: &DeviceId) -> bool {
+        !self.control.state().is_space()
+            && self.is_browser(device)
+            && self.was_restored(device)
+            && self.vouched_for_checkpoints(author)
     }
 
     pub(crate) fn may_sign_releases(&self, device: &DeviceId) -> bool {

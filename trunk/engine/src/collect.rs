@@ -6,6 +6,7 @@
 //! In this folder:
 //!
 //! - `discard`: deleting packed sets without a rewrite
+//! - `dormancy`: when an absent device stops blocking collection
 //! - `file_expiry`: choosing the file sets to release
 //! - `file_rescue`: finding released file sets that are still in use
 //! - `file_scan`: scanning for file contents, in slices
@@ -15,6 +16,7 @@
 //! - `retention`: how long ago a file version ended
 
 mod discard;
+mod dormancy;
 mod file_expiry;
 mod file_rescue;
 mod file_scan;
@@ -24,9 +26,10 @@ mod rescue;
 mod retention;
 
 pub use discard::{DiscardPlan, ScanPoint};
+pub use dormancy::{Absence, dormancy_candidates};
 pub use file_expiry::{FileExpiry, release_files};
 pub use file_scan::FILES_APP;
-pub use release::{release_checkpoints, release_history};
+pub use release::{release_checkpoints, release_history, release_history_of};
 pub use rescue::Rescuer;
 pub use retention::RetentionClock;
 

@@ -33,8 +33,8 @@ pub use checkpoint::{
     record_at_start, supply,
 };
 pub use collect::{
-    DiscardPlan, FILES_APP, FileExpiry, Rescuer, RetentionClock, ScanPoint, Sweep, Swept,
-    release_checkpoints, release_files, release_history,
+    Absence, DiscardPlan, FILES_APP, FileExpiry, Rescuer, RetentionClock, ScanPoint, Sweep, Swept,
+    dormancy_candidates, release_checkpoints, release_files, release_history, release_history_of,
 };
 pub use device_name::{device_name, member_name, short_device_name};
 pub use engine::{Done, Edit, Edited, Engine, EngineError, Work};

@@ -33,7 +33,7 @@ use rhizome_channel::LINK_STREAM;
 use rhizome_home::clock::{self, Moment};
 use rhizome_identity::link::{
     ADMISSION_BYTES_MAX, Admission, Admitter, AdmitterEffect, AdmitterInput, AdmitterOutcome, Code,
-    Introduction, Invite, Refusal, Route, route,
+    Introduction, Invite, Refusal,
 };
 use rhizome_identity::{Acceptance, DeviceId};
 use rhizome_net::Incoming;
@@ -46,6 +46,7 @@ use rhizome_node::identity::control::control_log;
 use rhizome_node::identity::device::describe;
 use rhizome_node::local_port::PortGuard;
 use rhizome_replica::{Command, Replica};
+use rhizome_request::device_error::link_refused as refused;
 use serde_bytes::ByteBuf;
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -308,7 +309,7 @@ impl Admitting {
             let input = tokio::select! {
                 next = inputs.recv() => match next? {
                     DeskInput::Said(bytes, dialer) => {
-                        if self.is_of_exchange(&bytes) {
+                        if self.machine.is_of_exchange(&bytes) {
                             newcomer = Some(dialer.clone());
                         }
                         speaker = Some(dialer);
@@ -376,15 +377,6 @@ impl Admitting {
     /// Whether digits are for this exchange: those for an earlier one would burn its code.
     fn is_meant(&self, session: &str) -> bool {
         self.session_name().is_some_and(|name| session.is_empty() || session == name)
-    }
-
-    /// Whether a message takes the code, or names the exchange that did: no stranger can do either.
-    fn is_of_exchange(&self, bytes: &[u8]) -> bool {
-        match (route(bytes), self.machine.session()) {
-            (Some(Route::Rendezvous(named)), None) => self.machine.is_showing(named),
-            (Some(Route::Session(named)), Some(session)) => named == session,
-            _ => false,
-        }
     }
 
     async fn perform(&mut self, effect: AdmitterEffect, peer: Option<&Dialer>) {
@@ -520,15 +512,6 @@ async fn until(now_ms: u64, deadline_ms: Option<u64>) {
 fn unreadable(error: &CborError) -> ApiError {
     let newer = matches!(error, CborError::Version { .. });
     ApiError::from_error(if newer { Problem::FORMAT } else { Problem::DAMAGED }, error)
-}
-
-fn refused(why: Refusal) -> ApiError {
-    let problem = match why {
-        Refusal::Expired | Refusal::NoSuchCode => Problem::LINK_EXPIRED,
-        Refusal::Busy => Problem::LINK_BUSY,
-        _ => Problem::LINK_REFUSED,
-    };
-    ApiError::from_error(problem, &why)
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ mod changes;
 mod conflict;
 mod counted;
 mod deleted;
+pub mod device_error;
 pub mod earlier_data;
 pub mod encode;
 pub mod hash;

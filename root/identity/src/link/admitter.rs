@@ -9,7 +9,7 @@ use super::LinkStateError;
 use super::code::Code;
 use super::message::{
     ADMISSION_BYTES_MAX, Confirm, Hello, INTRODUCTION_BYTES_MAX, Introduction, LinkBody, Proof,
-    Refusal, Reply, Sealed,
+    Refusal, Reply, Route, Sealed, route,
 };
 use super::session::{Keys, Pake, Side, commitment};
 use crate::format::V2;
@@ -256,6 +256,17 @@ impl Admitter {
     #[must_use]
     pub fn is_showing(&self, rendezvous: u32) -> bool {
         self.stage == Stage::Showing && self.code().rendezvous() == rendezvous
+    }
+
+    /// Whether a message takes the code, or names the exchange that did. Only the newcomer can do
+    /// either, so later responses go to its sender.
+    #[must_use]
+    pub fn is_of_exchange(&self, message: &[u8]) -> bool {
+        match (route(message), self.session()) {
+            (Some(Route::Rendezvous(named)), None) => self.is_showing(named),
+            (Some(Route::Session(named)), Some(session)) => named == session,
+            _ => false,
+        }
     }
 
     /// The public part of the code, under which a relay finds this machine.

@@ -9,9 +9,9 @@ use crate::{
 use rhizome_block::{Cid, Gather};
 use rhizome_cluster::VoterPolicy;
 use rhizome_identity::{
-    Acceptance, AddDevice, Adopt, Author, Capability, CertificateBody, ControlBody, ControlError,
-    ControlRecord, DeviceCertificate, DeviceId, DeviceKind, EpochChange, EpochId, RecoveryKit,
-    SealingPublic, Signature,
+    ADMINS_GUARDED, Acceptance, AddDevice, Adopt, Author, Capability, CertificateBody, ControlBody,
+    ControlError, ControlRecord, DeviceCertificate, DeviceId, DeviceKind, EpochChange, EpochId,
+    RecoveryKit, SealingPublic, Signature,
 };
 use rhizome_log::EventError;
 use rhizome_seal::EpochSecret;
@@ -20,9 +20,9 @@ use std::sync::Arc;
 
 pub use rhizome_identity::RevokeReason;
 
-/// While an identity has fewer admin devices than this, a newly linked one becomes admin: losing
+/// While an identity has fewer admin pods than this, a newly linked one becomes admin: losing
 /// one device must not lose the power to remove it. From three on, changing an admin needs two.
-pub(crate) const ADMINS_WANTED: usize = 2;
+const ADMINS_WANTED: usize = 2;
 
 /// A change of the identity.
 #[derive(Clone, Debug, PartialEq)]
@@ -235,6 +235,15 @@ impl Membership {
         if self.has_gaps(order, peers) { Err(CommandError::Gaps) } else { Ok(()) }
     }
 
+    /// Whether a device of this kind becomes an admin when it is linked. Only the recovery kit
+    /// makes a browser an admin, and one signature cannot add to [`ADMINS_GUARDED`] admins.
+    pub(crate) fn links_as_admin(&self, kind: DeviceKind) -> bool {
+        let admins = || self.control.state().admins();
+        kind != DeviceKind::Browser
+            && admins().count() < ADMINS_GUARDED
+            && admins().filter(|admin| !self.is_browser(admin)).count() < ADMINS_WANTED
+    }
+
     pub(crate) fn add_device(
         &self,
         keys: &ReplicaKeys,
@@ -243,15 +252,13 @@ impl Membership {
         signature: Signature,
         name: &str,
     ) -> Result<ControlBody, CommandError> {
-        let state = self.control.state();
-        let admins = state.admins().count();
         let body = CertificateBody {
             root: acceptance.root,
             signing: acceptance.signing,
             sealing: acceptance.sealing,
             name_sealed: keys.seal_name(name, &tick.entropy).ok_or(CommandError::NoKeys)?,
             kind: acceptance.kind,
-            capabilities: capabilities(acceptance.kind, admins < ADMINS_WANTED),
+            capabilities: capabilities(acceptance.kind, self.links_as_admin(acceptance.kind)),
             serial: 1,
             made_ms: tick.now_ms,
         };
@@ -425,7 +432,7 @@ pub(crate) fn capabilities(kind: DeviceKind, admin: bool) -> BTreeSet<Capability
     }
     let mut all: BTreeSet<_> =
         [Capability::Writer, Capability::Reader, Capability::Sequencer].gather();
-    if admin && kind != DeviceKind::Browser {
+    if admin {
         all.insert(Capability::Admin);
     }
     all

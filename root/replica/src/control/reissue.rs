@@ -10,7 +10,7 @@
 //!
 //! Votes, rules and dormancy are not said again: the pod plans them anew from what it sees.
 
-use crate::control::command::{ADMINS_WANTED, capabilities, issue_certificate};
+use crate::control::command::{capabilities, issue_certificate};
 use crate::control::lost_removal::removed_by;
 use crate::control::sharing::reissue::is_unsettled;
 use crate::rows::{self, space};
@@ -342,11 +342,10 @@ impl Membership {
                 .flatten();
         }
         // Whether it becomes an admin depends on the current number of admins.
-        let admins = state.admins().count();
         let wanted = said.capabilities.contains(&Capability::Admin);
         let body = CertificateBody {
             name_sealed: keys.seal_name(&name, &tick.entropy)?,
-            capabilities: capabilities(said.kind, wanted && admins < ADMINS_WANTED),
+            capabilities: capabilities(said.kind, wanted && self.links_as_admin(said.kind)),
             ..said.clone()
         };
         let certificate = issue_certificate(keys, body, add.certificate.acceptance()).ok()?;

@@ -42,6 +42,8 @@ pub enum Feature {
     Fold2,
     /// File sets that expire and are fetched on demand, and releases in spaces.
     FileSets,
+    /// Checkpoints created by admin browsers.
+    AdminBrowsers,
 }
 
 impl Feature {
@@ -49,7 +51,7 @@ impl Feature {
     const fn level(self) -> u32 {
         match self {
             Self::ManifestTree | Self::Release | Self::Fold2 => 1,
-            Self::FileSets => 2,
+            Self::FileSets | Self::AdminBrowsers => 2,
         }
     }
 }

@@ -189,6 +189,11 @@ impl Replica {
         known_sets(access.index)
     }
 
+    /// The sets that a connected peer has reported storing.
+    pub fn sets_of(&self, peer: &DeviceId) -> impl Iterator<Item = Cid> {
+        self.peers.get(peer).into_iter().flat_map(|peer| peer.kept.iter().copied())
+    }
+
     /// How many blocks of incoming pin sets are missing. A block counts once for each peer that it
     /// was requested from.
     #[must_use]

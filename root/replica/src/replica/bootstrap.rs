@@ -262,12 +262,20 @@ impl Replica {
         if !(required || is_browser && events >= BROWSER_EVENTS_MAX) {
             return Ok(());
         }
-        let mut chosen = None;
+        let (mut chosen, mut last_resort) = (None, None);
+        let is_recovering = is_stranded && peer.order_end.i == 0;
         for (cid, manifest) in stored_checkpoints(&self.members, io.access)? {
             let Some(certificate) = certificate_at(io.access, manifest.seen.i)? else { continue };
             if certificate.seen != manifest.seen
-                || !self.members.vouches_for_checkpoints(&manifest.author)
+                || self.members.is_browser(&manifest.author)
+                    && !self.peers.supports(&device, Feature::AdminBrowsers)
             {
+                continue;
+            }
+            if !self.members.vouches_for_checkpoints(&manifest.author) {
+                if is_recovering && self.members.may_recover_from(&device, &manifest.author) {
+                    last_resort.get_or_insert((cid, certificate));
+                }
                 continue;
             }
             // The oldest one preserves the most history, and the newest needs the least memory.
@@ -277,7 +285,7 @@ impl Replica {
                 chosen = Some((cid, certificate));
             }
         }
-        if let Some((cid, certificate)) = chosen
+        if let Some((cid, certificate)) = chosen.or(last_resort)
             && let Some(manifest) = io.access.index.get(&rows::pin_key(&cid))?
         {
             self.peers.mark_base_sent(device);
@@ -285,6 +293,27 @@ impl Replica {
             io.send(device, message);
         }
         Ok(())
+    }
+
+    /// Whether a device whose checkpoints were trusted has been removed since the newest trusted
+    /// checkpoint. A host that has pruned may then have none from which a new device can start.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn lacks_trusted_checkpoint(&self, access: &Access) -> Result<bool> {
+        let members = &self.members;
+        let removals = members.committed_state().devices().filter_map(|(id, device)| {
+            let removal = members.control().record(&device.revoked.as_ref()?.record)?;
+            let was_trusted = device.holds_keys() && members.vouched_for_checkpoints(&id);
+            was_trusted.then(|| removal.seen().map_or(0, |seen| seen.i))
+        });
+        let Some(removed_at) = removals.max() else { return Ok(false) };
+        Ok(!self.pins(access)?.values().any(|(set, _)| {
+            set.purpose == PinPurpose::Snapshot
+                && set.seen.i > removed_at
+                && members.vouches_for_checkpoints(&set.author)
+        }))
     }
 
     fn is_attested_by_pods(&self, access: &Access, manifest: &Manifest) -> Result<bool> {
@@ -309,7 +338,9 @@ impl Replica {
             io.close(from, CloseReason::Misbehaved);
             return Ok(());
         };
-        if !self.members.vouches_for_checkpoints(&manifest.author)
+        let is_recovering = self.order.end().i == 0
+            && self.members.may_recover_from(&self.device(), &manifest.author);
+        if !(is_recovering || self.members.vouches_for_checkpoints(&manifest.author))
             || !self.gives_up_history(required)
         {
             // A control record or a release may change the decision.

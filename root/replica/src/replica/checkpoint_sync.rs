@@ -120,7 +120,7 @@ impl Replica {
         is_certified(&self.members, &self.order, certificate)
     }
 
-    /// The manifest of a checkpoint, if a live pod signed it for a certified position.
+    /// The manifest of a checkpoint, if a live pod or admin signed it for a certified position.
     #[must_use]
     pub fn trusted_manifest(&self, checkpoint: &CertifiedCheckpoint) -> Option<Manifest> {
         Manifest::read(&checkpoint.manifest).ok().filter(|manifest| {

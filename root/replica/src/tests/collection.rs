@@ -13,7 +13,7 @@ use rhizome_log::Overlay;
 use std::collections::BTreeMap;
 
 /// Creates and attests a checkpoint on the laptop, and returns a release of all earlier sets.
-fn checkpoint(world: &mut World) -> Release {
+pub(super) fn checkpoint(world: &mut World) -> Release {
     world.write(LAPTOP, "notes", b"change");
     world.settle();
     let sets: Vec<Cid> = world.pins(LAPTOP).into_keys().collect();
@@ -58,7 +58,7 @@ fn garbage(world: &World, at: usize) -> (usize, bool) {
     (sets.len(), start.is_some())
 }
 
-fn has_begun(world: &World, at: usize) -> bool {
+pub(super) fn has_begun(world: &World, at: usize) -> bool {
     world.nodes[at].log.iter().any(|effect| matches!(effect, Effect::Begin(_)))
 }
 

@@ -123,7 +123,7 @@ pub struct World {
     pub clock_ms: u64,
     dice: u64,
     next_key: u8,
-    kit: [u8; 32],
+    pub kit: [u8; 32],
 }
 
 fn device_keys(n: u8) -> DeviceKeys {

@@ -53,7 +53,15 @@ pub const TABLE: &[Row] = &[
     pure("trunk/api", &["trunk/schema"]),
     pure(
         "trunk/request",
-        &["root/block", "root/log", "root/replica", "trunk/schema", "trunk/doc", "trunk/api"],
+        &[
+            "root/block",
+            "root/identity",
+            "root/log",
+            "root/replica",
+            "trunk/schema",
+            "trunk/doc",
+            "trunk/api",
+        ],
     ),
     pure(
         "trunk/space",

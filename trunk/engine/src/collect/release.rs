@@ -5,8 +5,8 @@ use crate::checkpoint::Checkpoint;
 use rhizome_block::{Cid, SharedSort};
 use rhizome_log::ChainPosition;
 use rhizome_replica::{
-    Access, PinPurpose, RELEASE_BASE_BYTES_MAX, RELEASE_SETS_MAX, Release, ReleaseObstacle,
-    Replica, ReplicaError, known_sets,
+    Access, KnownSets, PinPurpose, RELEASE_BASE_BYTES_MAX, RELEASE_SETS_MAX, Release,
+    ReleaseObstacle, Replica, ReplicaError, known_sets,
 };
 
 /// Releases the history before a local checkpoint, older checkpoints, and the attachments that only
@@ -20,6 +20,20 @@ pub fn release_history(
     access: &Access<'_, '_>,
     checkpoint: Cid,
 ) -> Result<Result<Vec<Release>, ReleaseObstacle>, ReplicaError> {
+    release_history_of(replica, access, checkpoint, known_sets(access.index)?)
+}
+
+/// [`release_history`] for the sets in `known`. A browser adds those that only its host stores.
+///
+/// # Errors
+///
+/// The outer error means that the index or the journal cannot be read.
+pub fn release_history_of(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    checkpoint: Cid,
+    mut known: KnownSets,
+) -> Result<Result<Vec<Release>, ReleaseObstacle>, ReplicaError> {
     let local = replica.checkpoints(access)?.into_iter().find(|(cid, _)| *cid == checkpoint);
     let opened = local.and_then(|(_, manifest)| Checkpoint::open(replica.keys(), &manifest).ok());
     let Some(base) = opened.map(|opened| opened.base.blinded()) else {
@@ -30,7 +44,6 @@ pub fn release_history(
     if found.is_incomplete {
         return Ok(Err(ReleaseObstacle::Unreadable));
     }
-    let mut known = known_sets(access.index)?;
     // An attachment is stored before its document, so a newer one may still get a reference.
     known.retain(|cid, (manifest, _)| {
         let is_referenced = manifest.blocks.iter().any(|block| found.links.contains(block));

@@ -91,6 +91,7 @@ impl Spaces<'_> {
         let mut new = Newcomer::new(self, request.member_name).await?;
         let name = checked_name(&request.name.unwrap_or_else(|| link.suggested_name()))?;
         let membership = self.membership(link.space);
+        membership.await_keyring().await?;
         let mut turn = membership.slot().turn().await;
         let mut others = platform.entries(Freshness::Current)?.to_vec();
         others.retain(|entry| entry.space() != link.space);
@@ -137,6 +138,21 @@ impl Spaces<'_> {
 }
 
 impl Membership {
+    /// Lets a page receive the memberships of its identity's other devices. It would otherwise join
+    /// as a second member.
+    async fn await_keyring(&self) -> Result<(), ApiError> {
+        let identity = &*self.platform().identity();
+        if self.platform().profile().accepts_connections
+            || self.find_entry()?.is_some()
+            || self.soon(identity, Replica::is_current).await
+            || !identity.look(|it, _| it.is_before_first_sync()).await?
+        {
+            return Ok(());
+        }
+        let message = "cannot join the space: this device has not synced with its account yet";
+        Err(ApiError::new(Problem::SPACE_NOT_READY, message).hint("try again when it is online"))
+    }
+
     /// Returns the space if the identity is still a member.
     async fn resume(
         &self,

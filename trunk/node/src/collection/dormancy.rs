@@ -1,67 +1,32 @@
 //! Marks a device as away after 30 days without any sign of it. It unmarks itself when it returns.
-//!
-//! Only days on which this admin was running count, so neither its own absence nor a clock jump
-//! makes other devices dormant.
 
 use super::timers::{self, DAY_MS};
 use crate::identity::Identity;
 use rhizome_api::ApiError;
-use rhizome_identity::{Capability, DeviceId};
-use rhizome_replica::{Command, Replica};
-use serde::{Deserialize, Serialize};
+use rhizome_engine::{Absence, dormancy_candidates};
+use rhizome_replica::Command;
 use std::collections::BTreeMap;
 use tokio::task::block_in_place;
-
-const ABSENT_DAYS_MAX: u32 = 30;
-
-#[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]
-pub(super) struct Absence {
-    /// When the device was last seen, its number of events, and its last attested order index.
-    activity: [u64; 3],
-    /// The days on which `activity` was found unchanged.
-    days: u32,
-    /// The last such day, counted from 1970.
-    last_day: u64,
-}
 
 /// Updates the absences, and marks the devices that have reached the limit.
 pub(crate) async fn check(identity: &Identity, now_ms: u64) -> Result<(), ApiError> {
     let (file, meta) = (&identity.collector.timers, identity.home.meta()?);
     let (known, today, mut absences) = (file.now(), now_ms / DAY_MS, BTreeMap::new());
-    for (device, events, attested) in identity.handle.look(|replica, _| candidates(replica)).await?
-    {
+    for (device, events, attested) in identity.handle.look(|it, _| dormancy_candidates(it)).await? {
         let id = device.to_string();
         let relayed_ms = meta.heard_of.get(&id).map(|it| it.at_ms);
         let seen_ms = meta.heard_ms.get(&id).copied().max(relayed_ms).unwrap_or(0);
-        let activity = [seen_ms, events, attested];
-        let unchanged = known.absences.get(&id).filter(|before| before.activity == activity);
-        let days = unchanged.map_or(0, |before| before.days + u32::from(before.last_day != today));
+        let absence = Absence::observe(known.absences.get(&id), [seen_ms, events, attested], today);
         // Without a quorum this device may be the absent one, and its record would fork the log.
-        if days < ABSENT_DAYS_MAX || !identity.handle.look(|it, _| it.may_order()).await? {
-            absences.insert(id, Absence { activity, days, last_day: today });
+        if !absence.is_long() || !identity.handle.look(|it, _| it.may_order()).await? {
+            absences.insert(id, absence);
         } else {
-            tracing::info!(device = %device.short(), days, "marking an absent device as away");
+            tracing::info!(device = %device.short(), "marking an absent device as away");
             identity.handle.command(Command::Dormant { device, dormant: true }).await?;
         }
     }
     block_in_place(|| timers::update(file, |timers| timers.absences.clone_from(&absences)));
     Ok(())
-}
-
-/// The trusted devices that have not attested the newest attested position, with their number of
-/// events and their last attested index. An absent voter needs a new voter plan or a reform.
-fn candidates(replica: &Replica) -> Vec<(DeviceId, u64, u64)> {
-    let (me, state, logs) = (replica.device(), replica.control().state(), replica.status().logs);
-    let is_candidate = |id: &DeviceId| {
-        *id != me
-            && !state.is_space()
-            && state.may(&me, Capability::Admin)
-            && !state.voters().contains(id)
-            && state.device(id).is_some_and(|one| one.is_live() && !one.dormant)
-    };
-    let events = |id| logs.iter().filter(|one| one.log.author == id).map(|one| one.held).sum();
-    let missing = replica.seal_status().missing.into_iter().filter(is_candidate);
-    missing.map(|id| (id, events(id), replica.last_sealed_by(&id))).collect()
 }
 
 #[cfg(test)]

@@ -18,7 +18,7 @@ pub(super) struct Timers {
     /// By release CID.
     releases: BTreeMap<String, Grace>,
     /// By device id.
-    pub absences: BTreeMap<String, super::dormancy::Absence>,
+    pub absences: BTreeMap<String, rhizome_engine::Absence>,
 }
 
 #[derive(Clone, Copy, Debug, Deserialize, PartialEq, Serialize)]

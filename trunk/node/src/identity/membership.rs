@@ -7,8 +7,9 @@ use crate::identity::handle::AskError;
 use rhizome_api::{ApiError, Problem};
 use rhizome_cluster::Ready;
 use rhizome_home::clock;
-use rhizome_identity::{Capability, ControlError, DeviceId, RecoveryKit};
-use rhizome_replica::{Command, CommandError, ReformPlan, RevokeReason};
+use rhizome_identity::{Capability, DeviceId, RecoveryKit};
+use rhizome_replica::{Command, ReformPlan, RevokeReason};
+use rhizome_request::device_error::kit_needed;
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
@@ -155,32 +156,6 @@ pub async fn may_reform_alone(
         .handle
         .look(move |replica, access| replica.may_reform(clock::tick(), access, &plan));
     kit_needed(may.await?, "this device is not an admin of the identity")
-}
-
-/// What a device may not do by its own signature takes the kit: why. `no_admin` says so of one that
-/// does not administer the identity. Other refusals are errors.
-fn kit_needed(
-    may: Result<(), CommandError>,
-    no_admin: &str,
-) -> Result<Result<(), ApiError>, ApiError> {
-    let Err(error) = may else { return Ok(Ok(())) };
-    let why = match &error {
-        CommandError::NoAdmin => no_admin,
-        CommandError::Control { source } => match &**source {
-            ControlError::SignaturesNeeded { .. } => {
-                "with three or more admins, one admin cannot remove another on its own"
-            }
-            ControlError::Newcomer { .. } => {
-                "this device joined less than a day ago, by its own clock and its approver's"
-            }
-            ControlError::LastAdmin => "the identity would have no admin left",
-            ControlError::NotAdmin { .. } => no_admin,
-            _ => return Err(AskError::Refused(error).into()),
-        },
-        _ => return Err(AskError::Refused(error).into()),
-    };
-    let message = format!("{why}: use the recovery kit");
-    Ok(Err(ApiError::new(Problem::NEEDS_KIT, message)))
 }
 
 #[cfg(test)]
