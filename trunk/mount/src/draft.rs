@@ -54,26 +54,14 @@ impl Draft {
         let mut inodes = lock(&self.inodes);
         let path = inodes.path(parent)?.join(name);
         let (created, metadata) = (create(&path)?, path.symlink_metadata()?);
-        Ok((attributes(inodes.number(parent, name), &metadata)?, created))
-    }
-
-    fn remove(
-        &self,
-        parent: INodeNo,
-        name: &OsStr,
-        remove: fn(&Path) -> io::Result<()>,
-    ) -> Result<(), Errno> {
-        let mut inodes = lock(&self.inodes);
-        remove(&inodes.path(parent)?.join(name))?;
-        inodes.remove(parent, name);
-        Ok(())
+        Ok((attributes(inodes.look_up(parent, name), &metadata)?, created))
     }
 
     /// A file that was deleted or replaced still has attributes while it is open.
     fn stat(&self, inode: INodeNo) -> Result<FileAttr, Errno> {
         let metadata = match self.files.find(|(open, _)| *open == inode) {
             Some(open) => open.1.metadata()?,
-            None => self.at(inode, Path::symlink_metadata)?,
+            None => lock(&self.inodes).metadata(inode)?,
         };
         attributes(inode, &metadata)
     }
@@ -115,6 +103,10 @@ impl Draft {
 impl Filesystem for Draft {
     fn lookup(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
         reply_entry(self.entry(parent, name, |_| Ok(())), reply);
+    }
+
+    fn forget(&self, _: &Request, inode: INodeNo, count: u64) {
+        lock(&self.inodes).forget(inode, count);
     }
 
     fn getattr(&self, _: &Request, inode: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
@@ -194,11 +186,11 @@ impl Filesystem for Draft {
     }
 
     fn unlink(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        reply_done(self.remove(parent, name, |path| fs::remove_file(path)), reply);
+        reply_done(lock(&self.inodes).unlink(parent, name, |path| fs::remove_file(path)), reply);
     }
 
     fn rmdir(&self, _: &Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        reply_done(self.remove(parent, name, |path| fs::remove_dir(path)), reply);
+        reply_done(lock(&self.inodes).unlink(parent, name, |path| fs::remove_dir(path)), reply);
     }
 
     fn rename(
@@ -218,7 +210,8 @@ impl Filesystem for Draft {
         }
         let rename = || {
             let mut inodes = lock(&self.inodes);
-            fs::rename(inodes.path(parent)?.join(name), inodes.path(new_parent)?.join(new_name))?;
+            let from = inodes.path(parent)?.join(name);
+            inodes.unlink(new_parent, new_name, |to| fs::rename(from, to))?;
             inodes.rename((parent, name), (new_parent, new_name));
             Ok(())
         };
@@ -307,12 +300,19 @@ impl Filesystem for Draft {
         reply.ok();
     }
 
-    fn opendir(&self, _: &Request, inode: INodeNo, _: OpenFlags, reply: ReplyOpen) {
-        self.listings.reply_opened(self.list(inode), reply);
+    fn opendir(&self, _: &Request, _: INodeNo, _: OpenFlags, reply: ReplyOpen) {
+        self.listings.reply_opened(Ok(Listing::new()), reply);
     }
 
-    fn readdir(&self, _: &Request, _: INodeNo, handle: FileHandle, at: u64, reply: ReplyDirectory) {
-        self.listings.reply_entries(handle, at, reply);
+    fn readdir(
+        &self,
+        _: &Request,
+        inode: INodeNo,
+        handle: FileHandle,
+        at: u64,
+        reply: ReplyDirectory,
+    ) {
+        self.listings.reply_entries(handle, at, reply, || self.list(inode));
     }
 
     fn fsyncdir(&self, _: &Request, inode: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {

@@ -8,7 +8,7 @@ use std::ffi::OsString;
 use std::fs::File;
 use std::sync::{Arc, Mutex};
 
-/// A directory's entries when it was opened, so that changes do not shift a reader's offset.
+/// A directory's entries when reading began, so that changes do not shift a reader's offset.
 pub(crate) type Listing = Vec<(INodeNo, FileType, OsString)>;
 
 pub(crate) struct Handles<T>(Mutex<BTreeMap<u64, Arc<T>>>);
@@ -46,8 +46,22 @@ impl<T> Handles<T> {
 }
 
 impl Handles<Listing> {
-    pub(crate) fn reply_entries(&self, handle: FileHandle, offset: u64, mut reply: ReplyDirectory) {
-        let Ok(listing) = self.get(handle) else { return reply.error(Errno::EBADF) };
+    /// Calls `list` for the first read, and again after `rewinddir`.
+    pub(crate) fn reply_entries(
+        &self,
+        handle: FileHandle,
+        offset: u64,
+        mut reply: ReplyDirectory,
+        list: impl FnOnce() -> Result<Listing, Errno>,
+    ) {
+        let Ok(mut listing) = self.get(handle) else { return reply.error(Errno::EBADF) };
+        if offset == 0 || listing.is_empty() {
+            listing = match list() {
+                Ok(listing) => Arc::new(listing),
+                Err(error) => return reply.error(error),
+            };
+            lock(&self.0).insert(handle.0, Arc::clone(&listing));
+        }
         for (at, (inode, kind, name)) in listing.iter().enumerate().skip(offset as usize) {
             if reply.add(*inode, at as u64 + 1, *kind, name) {
                 break;

@@ -203,17 +203,26 @@ impl Filesystem for View {
         reply.ok();
     }
 
-    fn opendir(&self, _: &Request, inode: INodeNo, _: OpenFlags, reply: ReplyOpen) {
-        self.refresh();
-        let mut listing = dots(inode);
-        for (name, number, node) in lock(&self.tree).entries(inode.0) {
-            listing.push((INodeNo(number), kind(node), name.into()));
-        }
-        self.listings.reply_opened(Ok(listing), reply);
+    fn opendir(&self, _: &Request, _: INodeNo, _: OpenFlags, reply: ReplyOpen) {
+        self.listings.reply_opened(Ok(Listing::new()), reply);
     }
 
-    fn readdir(&self, _: &Request, _: INodeNo, handle: FileHandle, at: u64, reply: ReplyDirectory) {
-        self.listings.reply_entries(handle, at, reply);
+    fn readdir(
+        &self,
+        _: &Request,
+        inode: INodeNo,
+        handle: FileHandle,
+        at: u64,
+        reply: ReplyDirectory,
+    ) {
+        self.listings.reply_entries(handle, at, reply, || {
+            self.refresh();
+            let mut listing = dots(inode);
+            for (name, number, node) in lock(&self.tree).entries(inode.0) {
+                listing.push((INodeNo(number), kind(node), name.into()));
+            }
+            Ok(listing)
+        });
     }
 
     fn releasedir(

@@ -19,7 +19,18 @@ struct Mounted {
 impl Mounted {
     fn start(node: &Node, folder: &Path, flags: &[&str]) -> Self {
         let mut command = rhizome(&node.dir, &["--json", "--yes", "mount"]);
-        let mut process = command.arg(folder).args(flags).stdout(Stdio::piped()).spawn().unwrap();
+        command.arg(folder).args(flags);
+        // The mount must raise this limit itself.
+        let mut limited = Command::new("sh");
+        limited.args(["-c", r#"ulimit -Sn 64; exec "$0" "$@""#]);
+        limited.arg(command.get_program()).args(command.get_args());
+        for (name, value) in command.get_envs() {
+            match value {
+                Some(value) => limited.env(name, value),
+                None => limited.env_remove(name),
+            };
+        }
+        let mut process = limited.stdout(Stdio::piped()).spawn().unwrap();
         let mut report = String::new();
         BufReader::new(process.stdout.as_mut().unwrap()).read_line(&mut report).unwrap();
         let mounted = Self { process, folder: folder.to_owned(), report };
@@ -56,6 +67,28 @@ fn shell(dir: &Path, script: &str) -> String {
     String::from_utf8(output.stdout).unwrap()
 }
 
+/// Open files and folders outlive their names, and a rewound listing is current.
+fn assert_behaves_like_a_plain_folder(folder: &Path) {
+    fs::create_dir(folder).unwrap();
+    let rewind = r#"opendir D, "."; @a = readdir D; open F, ">x"; rewinddir D; print readdir D"#;
+    assert_eq!(shell(folder, &format!("perl -e '{rewind}'")), "...x");
+    let target = &folder.join("x");
+    drop(Vec::from_iter((0..100).map(|_| File::open(target).unwrap())));
+    std::thread::scope(|scope| {
+        for source in ["a", "b", "c", "d"].map(|name| folder.join(name)) {
+            scope.spawn(move || {
+                for _ in 0..100 {
+                    fs::write(&source, "whole").and_then(|()| fs::rename(&source, target)).unwrap();
+                    assert_eq!(fs::read_to_string(target).unwrap(), "whole");
+                }
+            });
+        }
+    });
+    let open = File::open(folder).unwrap();
+    fs::remove_dir_all(folder).unwrap();
+    assert!(open.metadata().unwrap().is_dir());
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_site_draft_works_with_common_tools_and_survives_a_kill() {
     if !can_mount() {
@@ -72,6 +105,7 @@ async fn a_site_draft_works_with_common_tools_and_survives_a_kill() {
     let first = publish("src")["root"].take();
 
     let mut killed = mount();
+    assert_behaves_like_a_plain_folder(&folder.join("scratch"));
     refused(&laptop, &format!("mount {}2 --site blog", folder.display()), 1, "already mounted");
     shell(
         dir,

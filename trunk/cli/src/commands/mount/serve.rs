@@ -24,6 +24,7 @@ pub(crate) async fn perform(args: MountArgs, context: &Context) -> Result<Exit, 
             return Err(failed("mount", path)(io::Error::other("it is inside the pod's folder")));
         }
         point.prepare().map_err(failed("mount", path))?;
+        platform::open_many_files();
         let serving = async {
             let (mount, _draft) = start(args, &point, &context.staying().await?).await?;
             let ended = spawn_blocking(|| mount.wait()).await.map_err(io::Error::other);
