@@ -58,9 +58,8 @@ impl ByteRange {
     pub fn within(self, size: u64) -> Range<u64> {
         let offset = |at: i64| u64::try_from(at).unwrap_or(size.saturating_add_signed(at));
         let end = match self.to {
-            None | Some(-1) => size,
-            // IPLD's test cases read a negative end as the number of bytes to omit.
-            Some(to @ ..0) => offset(to),
+            None => size,
+            Some(to @ ..0) => size.saturating_add_signed(to + 1),
             Some(to) => size.min(offset(to) + 1),
         };
         offset(self.from).min(end)..end

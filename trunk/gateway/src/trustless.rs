@@ -83,11 +83,12 @@ pub async fn serve_content(
     let headers = [
         (ETAG, etag),
         (CACHE_CONTROL, caching.to_owned()),
-        (CONTENT_DISPOSITION, format!("attachment; filename=\"{target}.{extension}\"")),
+        (CONTENT_DISPOSITION, request.disposition(&format!("{target}.{extension}"))),
     ];
     let roots = roots.iter().map(Cid::to_string).collect::<Vec<_>>().join(",");
     let location = [("x-ipfs-path", parts.uri.path()), ("x-ipfs-roots", &roots)];
-    Ok((status, content_type, headers, location, body).into_response())
+    let negotiated = request.location(&parts.uri).map(|url| [(header::CONTENT_LOCATION, url)]);
+    Ok((status, content_type, headers, location, negotiated, body).into_response())
 }
 
 enum Payload {

@@ -65,7 +65,9 @@ test("IPLD's trustless pathing queries return the specified blocks in order", as
   await mirror.next('synced');
   assert.equal(cases.length, 67);
   for (const one of cases) {
-    const blocks = await fetchCar(mirror.url + one.asQuery());
+    // These cases exclude an end below -1. The gateway specification and kubo include it.
+    const query = one.asQuery().replace(/(?<=entity-bytes=-?\d+(?::|%3A))-\d+/, (to) => (to < -1 ? to - 1 : to));
+    const blocks = await fetchCar(mirror.url + query);
     assert.deepEqual(blocks.map(({ cid }) => `${cid}`), one.expectedCids.map(String), one.name);
   }
 });

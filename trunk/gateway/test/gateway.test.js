@@ -52,12 +52,25 @@ test('the gateway', async (t) => {
     assert.deepEqual(await fetchCar(`${host.url}/ipfs/bafkqaaa`), []);
   });
 
+  await t.test('names the download and the negotiated URL', async () => {
+    const path = `/ipfs/${root}`;
+    const header = async (name, query, accept = RAW) => (await get(path + query, { accept }, 'HEAD')).headers.get(`content-${name}`);
+    assert.equal(await header('disposition', '?filename=foobar.bin'), 'attachment; filename="foobar.bin"');
+    assert.equal(await header('disposition', '?filename=%C3%A9%22%0A'), `attachment; filename="___"; filename*=UTF-8''%C3%A9%22%0A`);
+    assert.equal(await header('location', ''), `${path}?format=raw`);
+    assert.equal(await header('location', '?format=raw'), null);
+    assert.equal(await header('location', '?dag-scope=all', `${CAR};dups=y`), `${path}?dag-scope=all&format=car&car-dups=y`);
+  });
+
   await t.test('a CAR has every directory on the path', async () => {
     const count = async (query, headers) => (await fetchCar(`${host.url}/ipfs/${root}${query}`, headers)).length;
     assert.ok(VIDEO.equals(await fetchFile(host.url, root, VIDEO_PATH)));
     assert.equal(await count(`/${VIDEO_PATH}?dag-scope=block`), 4);
     assert.equal(await count(`/${VIDEO_PATH}?entity-bytes=-1:*`), 5);
+    assert.equal(await count(`/${VIDEO_PATH}?entity-bytes=0:-${MIB / 2}`), 7);
+    assert.equal(await count(`/${VIDEO_PATH}?entity-bytes=0:-${MIB / 2 + 1}`), 6);
     assert.equal(await count(''), 8);
+    assert.equal(await count('', { accept: `${CAR};order=foo, ${CAR};order=dfs;dups=y;q=0.5` }), 9);
     assert.equal(await count('', { accept: `${CAR}; version=1; order=dfs; dups=y` }), 9);
     assert.equal(await count('?car-dups=n', { accept: `${CAR}; dups=y` }), 8);
     assert.equal((await fetchCar(`${host.url}/ipns/${key}/index.html`)).length, 2);
@@ -67,7 +80,9 @@ test('the gateway', async (t) => {
     for (const [path, expected, message, headers] of [
       ['/ipfs/nonsense?format=raw', 400, /invalid CID/],
       [`/ipfs/${'z'.repeat(8000)}?format=raw`, 400, /invalid CID/],
-      [`/ipfs/${cidOf('{}', 0x129)}?format=raw`, 400, /codec/],
+      [`/ipfs/${cidOf('{}', 0x129)}?format=raw`, 404, /not found/],
+      ['/ipfs/bafkqaatine?format=raw', 400, /invalid CID/],
+      [`/ipfs/${root}`, 400, /CAR order/, { accept: `${CAR};order=foo` }],
       [`/ipfs/${root}/media%2F..%2Fa?format=car`, 400, /invalid file name/],
       [`/ipfs/${root}/%FF?format=car`, 400, /UTF-8/],
       [`/ipfs/${root}${'/a'.repeat(65)}?format=car`, 400, /path depth/],

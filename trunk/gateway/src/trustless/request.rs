@@ -4,11 +4,18 @@ use super::PROBE;
 use crate::Rejection;
 use axum::http::header::{ACCEPT, CACHE_CONTROL};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, HeaderName, StatusCode};
-use percent_encoding::percent_decode_str;
+use axum::http::{HeaderMap, HeaderName, StatusCode, Uri};
+use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use rhizome_ipfs::ipns::Name;
 use rhizome_ipfs::{Cid, Scope, Selection};
 use serde::Deserialize;
+
+/// Longer text is not decoded, because base 36 and base 58 take quadratic time.
+const CID_CHARS_MAX: usize = 128;
+
+/// The parameters of a CAR, with their supported values.
+const CAR_OPTIONS: [(&str, &[&str]); 3] =
+    [("version", &["1"]), ("order", &["dfs", "unk"]), ("dups", &["y", "n"])];
 
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq)]
 #[serde(rename_all = "lowercase")]
@@ -37,6 +44,7 @@ pub struct ContentRequest {
     pub(crate) only_if_cached: bool,
     pub(super) format: Format,
     pub(super) selection: Selection,
+    filename: Option<String>,
 }
 
 impl ContentRequest {
@@ -47,7 +55,7 @@ impl ContentRequest {
     /// Fails if the CID, path or a parameter is invalid, or no verifiable format is requested.
     pub fn parse(parts: &Parts) -> Result<Self, Rejection> {
         let (root, path) = split_path(parts);
-        let root = (root != PROBE).then(|| root.parse()).transpose()?;
+        let root = (root != PROBE).then(|| parse_root(root)).transpose()?;
         let path = percent_decode_str(path).decode_utf8();
         let path = path.map_err(|_| Rejection::bad_request("invalid path: not UTF-8"))?.parse()?;
         let parameters = Parameters::parse(parts)?;
@@ -65,7 +73,34 @@ impl ContentRequest {
         let duplicates = parameters.car_dups.as_deref() == Some("y");
         let only_if_cached = list(&parts.headers, CACHE_CONTROL).any(|it| it == "only-if-cached");
         let selection = Selection { path, scope, bytes, duplicates };
-        Ok(Self { root, only_if_cached, format, selection })
+        Ok(Self { root, only_if_cached, format, selection, filename: parameters.filename })
+    }
+
+    /// The `Content-Disposition`, with the requested file name or else `default_name`.
+    pub(super) fn disposition(&self, default_name: &str) -> String {
+        let name = self.filename.as_deref().filter(|it| !it.is_empty()).unwrap_or(default_name);
+        let plain =
+            name.replace(|it: char| !it.is_ascii_alphanumeric() && !" ._-".contains(it), "_");
+        let header = format!("attachment; filename=\"{plain}\"");
+        match plain == name {
+            true => header,
+            false => format!(
+                "{header}; filename*=UTF-8''{}",
+                utf8_percent_encode(name, NON_ALPHANUMERIC)
+            ),
+        }
+    }
+
+    /// The URL that selects this response without `Accept`, unless that is `uri` itself.
+    pub(super) fn location(&self, uri: &Uri) -> Option<String> {
+        let given = Vec::from_iter(uri.query().unwrap_or_default().split_terminator('&'));
+        let needed: &[&str] = match self.format {
+            Format::Car if self.selection.duplicates => &["format=car", "car-dups=y"],
+            Format::Car => &["format=car"],
+            _ => &["format=raw"],
+        };
+        let added = Vec::from_iter(needed.iter().copied().filter(|pair| !given.contains(pair)));
+        (!added.is_empty()).then(|| format!("{}?{}", uri.path(), [given, added].concat().join("&")))
     }
 
     pub(super) fn content_type(&self) -> String {
@@ -81,6 +116,18 @@ impl ContentRequest {
     pub(super) fn fingerprint(&self) -> String {
         blake3::hash(format!("{:?}", self.selection).as_bytes()).to_hex()[..16].to_owned()
     }
+}
+
+/// A valid CID with another hash function or codec names a block that is never stored here.
+fn parse_root(text: &str) -> Result<Cid, Rejection> {
+    text.parse().map_err(|error: rhizome_ipfs::Error| {
+        let other = Some(text).filter(|it| it.len() <= CID_CHARS_MAX).map(cid::Cid::try_from);
+        // Code 0 is the identity hash, which embeds its content.
+        match other.is_some_and(|cid| cid.is_ok_and(|cid| cid.hash().code() != 0)) {
+            true => Rejection::new(StatusCode::NOT_FOUND, "block not found"),
+            false => error.into(),
+        }
+    })
 }
 
 /// A request for `/ipns/NAME[/PATH]`.
@@ -113,6 +160,7 @@ impl NameRequest {
 #[serde(rename_all = "kebab-case")]
 struct Parameters {
     format: Option<Format>,
+    filename: Option<String>,
     dag_scope: Option<String>,
     entity_bytes: Option<String>,
     car_version: Option<String>,
@@ -126,11 +174,8 @@ impl Parameters {
             .map_err(|error| Rejection::bad_request(format!("invalid query: {error}")))?;
         let accepted = preferred(&parts.headers, query.format);
         query.format = query.format.or(accepted.map(|(format, _)| format));
-        for (name, value, allowed) in [
-            ("version", &mut query.car_version, &["1"][..]),
-            ("order", &mut query.car_order, &["dfs", "unk"]),
-            ("dups", &mut query.car_dups, &["y", "n"]),
-        ] {
+        let values = [&mut query.car_version, &mut query.car_order, &mut query.car_dups];
+        for ((name, allowed), value) in CAR_OPTIONS.into_iter().zip(values) {
             *value = value.take().or_else(|| parameter(accepted?.1, name).map(str::to_owned));
             if value.as_deref().is_some_and(|value| !allowed.contains(&value)) {
                 let message = format!("unsupported CAR {name}: expected {}", allowed.join(" or "));
@@ -151,7 +196,15 @@ fn preferred(headers: &HeaderMap, only: Option<Format>) -> Option<(Format, &str)
     });
     supported
         .filter(|(format, entry)| only.is_none_or(|only| only == *format) && quality(*entry) > 0.0)
-        .min_by(|a, b| quality(b.1).total_cmp(&quality(a.1)))
+        .min_by(|a, b| {
+            can_serve(b.1).cmp(&can_serve(a.1)).then(quality(b.1).total_cmp(&quality(a.1)))
+        })
+}
+
+fn can_serve(entry: &str) -> bool {
+    CAR_OPTIONS
+        .iter()
+        .all(|(name, allowed)| parameter(entry, name).is_none_or(|it| allowed.contains(&it)))
 }
 
 fn parameter<'a>(entry: &'a str, name: &str) -> Option<&'a str> {
