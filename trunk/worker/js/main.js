@@ -1,6 +1,7 @@
 // The worker's event handlers. Its URL has parameters only if it offloads a folder of another site.
 
 /** @import { Mirror } from './mirrors.js' */
+import { mediaType } from './media.js';
 import { fileResponse } from './response.js';
 import { Site } from './site.js';
 import { warn } from './storage.js';
@@ -10,7 +11,8 @@ const worker = /** @type {ServiceWorkerGlobalScope} */ (/** @type {unknown} */ (
 const settings = new URLSearchParams(location.search);
 const isOffloading = settings.has('site');
 const folder = settings.get('folder') ?? '/';
-const site = new Site(settings.get('site') ?? location.origin, settings.get('name'));
+const siteOrigin = settings.get('site') ?? location.origin;
+const site = new Site(siteOrigin, settings.get('name'));
 
 worker.addEventListener('install', (event) => {
   // Without an explicit route, Chromium also requests a page from the origin while the worker starts.
@@ -73,10 +75,10 @@ async function serve(request, names, root, mirrors) {
   const url = new URL(request.url);
   const hasSlash = url.pathname.endsWith('/');
   const entry = await resolvePath(getBlock, await loadEntry(getBlock, root), names);
-  if (entry?.kind === 'file' && !hasSlash) return fileResponse(request, getBlock, entry, names.join('/'));
+  if (entry?.kind === 'file' && !hasSlash) return fileResponse(request, getBlock, entry, await mediaType(siteOrigin, names.join('/')));
   const index = entry && (await resolvePath(getBlock, entry, ['index.html']));
   if (index?.kind !== 'file') return undefined;
-  if (hasSlash) return fileResponse(request, getBlock, index, 'index.html');
+  if (hasSlash) return fileResponse(request, getBlock, index, 'text/html');
   url.pathname += '/';
   return Response.redirect(url, 302);
 }

@@ -1,28 +1,8 @@
 // Turns a UnixFS file into a streaming HTTP response.
 
 /** @import { Entry, GetBlock } from './unixfs.js' */
+import { DECLARATION_BYTES, contentType } from './media.js';
 import { readRange } from './unixfs.js';
-
-/** Entries are `extension` or `extension:subtype`. */
-const MEDIA_TYPES = {
-  text: 'html htm:html css js:javascript mjs:javascript txt:plain md:markdown csv xml vtt ics:calendar',
-  image: 'png apng jpg:jpeg jpeg gif webp avif jxl bmp tiff svg:svg+xml ico:x-icon',
-  audio: 'mp3:mpeg m4a:mp4 aac ogg oga:ogg opus:ogg flac wav',
-  video: 'mp4 m4v:mp4 webm ogv:ogg mov:quicktime mkv:x-matroska',
-  font: 'woff woff2 ttf otf',
-  application: `json map:json wasm pdf zip gz:gzip epub:epub+zip xhtml:xhtml+xml atom:atom+xml rss:rss+xml
-    webmanifest:manifest+json m3u8:vnd.apple.mpegurl`,
-};
-
-/** @param {string} name */
-function mediaType(name) {
-  for (const [type, entries] of Object.entries(MEDIA_TYPES)) {
-    for (const [extension, subtype = extension] of entries.split(/\s+/).map((entry) => entry.split(':'))) {
-      if (name.toLowerCase().endsWith(`.${extension}`)) return `${type}/${subtype}${type === 'text' ? '; charset=utf-8' : ''}`;
-    }
-  }
-  return 'application/octet-stream';
-}
 
 /**
  * Returns the start and the exclusive end. Invalid and multiple ranges are ignored, as HTTP allows.
@@ -35,13 +15,14 @@ function parseRange(header, size) {
   return Number(first) <= Number(last) ? [Number(first), Math.min(Number(last) + 1, size)] : undefined;
 }
 
-/** @type {(request: Request, getBlock: GetBlock, file: Entry, name: string) => Promise<Response>} */
-export async function fileResponse(request, getBlock, file, name) {
+/** @type {(request: Request, getBlock: GetBlock, file: Entry, type: string) => Promise<Response>} */
+export async function fileResponse(request, getBlock, file, type) {
+  const readStart = async () => new Response(await toStream(readRange(getBlock, file, 0, Math.min(file.size, DECLARATION_BYTES)))).text();
   const etag = `"${file.cid}"`;
   const headers = new Headers({
     'accept-ranges': 'bytes',
     'cache-control': 'no-cache',
-    'content-type': mediaType(name),
+    'content-type': await contentType(type, readStart),
     'origin-agent-cluster': '?1',
     'x-content-type-options': 'nosniff',
     etag,

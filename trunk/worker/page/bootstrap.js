@@ -17,7 +17,11 @@ async function install() {
   await serviceWorker.register(WORKER_URL, { scope: '/' });
   await serviceWorker.ready;
   sessionStorage.setItem(RELOADED_KEY, String(Date.now()));
-  location.reload();
+  // A reload would restore this page's scroll position instead of going to the fragment, and
+  // navigating to the current URL would only scroll. So leave that URL first.
+  const url = location.href;
+  history.replaceState(null, '', document.links[0].href + location.hash);
+  location.replace(url);
 }
 
 const timer = setTimeout(loadDirectly, INSTALL_TIMEOUT_MS);

@@ -3,6 +3,8 @@
 //! The worker is the JavaScript in `js/`, and `page/` registers it. This crate embeds both, and
 //! decides which requests get the bootstrap page.
 
+pub mod media;
+
 use std::sync::LazyLock;
 
 /// The query parameter with which a browser that cannot run the worker requests the page itself.
@@ -17,16 +19,17 @@ const MODULES: &[&str] = &[
     include_str!("../js/storage.js"),
     include_str!("../js/mirrors.js"),
     include_str!("../js/site.js"),
+    include_str!("../js/media.js"),
     include_str!("../js/response.js"),
     include_str!("../js/main.js"),
 ];
 
-static WORKER: LazyLock<String> = LazyLock::new(|| format!("'use strict';\n{}", bundle(MODULES)));
+static WORKER: LazyLock<String> = LazyLock::new(|| format!("'use strict';\n{}", worker()));
 
 /// One file that is both the page script and the worker that it registers.
 static OFFLOAD: LazyLock<String> = LazyLock::new(|| {
     let page = bundle(&[include_str!("../page/offload.js")]);
-    format!("'use strict';\nif ('document' in self) {page}else {}", bundle(MODULES))
+    format!("'use strict';\nif ('document' in self) {page}else {}", worker())
 });
 
 /// A file that every site's origin serves.
@@ -38,9 +41,12 @@ pub struct Asset {
     pub body: &'static str,
 }
 
-/// The script at a URL path. Serve it with `Service-Worker-Allowed: /`.
+/// The script or media type at a URL path. Serve it with `Service-Worker-Allowed: /`.
 #[must_use]
 pub fn asset(path: &str) -> Option<Asset> {
+    if let Some(extension) = path.strip_prefix("/_rhizome/type/") {
+        return Some(Asset { content_type: "text/plain", body: media::of_extension(extension) });
+    }
     let body = match path {
         "/_rhizome/sw.js" => WORKER.as_str(),
         "/_rhizome/offload.js" => OFFLOAD.as_str(),
@@ -79,6 +85,10 @@ pub fn bootstrap(query: Option<&str>) -> String {
          <p>Loading… <a href=\"{direct}\">Continue to the page</a></p>\n\
          <script>{script}</script>\n"
     )
+}
+
+fn worker() -> String {
+    bundle(&[MODULES, &[media::common_types().as_str()]].concat())
 }
 
 fn escape(query: &str) -> String {

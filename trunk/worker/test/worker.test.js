@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { launch, skip } from '../../console/test/browser.js';
+import { get } from '../../site/test/support.js';
 import { verifyRecord } from '../js/ipns.js';
 import { World, fetchIn, hash, listen, newPage, visit } from './world.js';
 
@@ -19,7 +20,12 @@ const html = (heading, rest = '') => `<!doctype html><link rel="icon" href="data
 /** Enough long names for a sharded directory, with every length modulo the hash's block size. */
 const MANY = Array.from({ length: 1100 }, (_, n) => `many/${n}-${'é'.repeat(100)}${'x'.repeat(n % 16)}`);
 
+const TYPED = ['f.py', 'f.log', 'f.c', 'f.yaml', 'f.shtml', 'f.mpd', 'f.gltf', 'f.PNG', 'f.css', 'f.unknown', 'f'];
+
 const FILES = {
+  ...Object.fromEntries(TYPED.map((name) => [name, 'text'])),
+  'latin.html': Buffer.from(`<META charset="iso-8859-1">${html('Grüße')}`, 'latin1'),
+  'long.html': html('Grüße', '<p style="height: 9000px"><p id="end">End'),
   'index.html': html('First', '<a href="docs">Docs</a>'),
   'docs/index.html': html('Docs', '<script type="module" src="../a b.js"></script>'),
   'a b.js': 'document.title = "ran"',
@@ -81,6 +87,18 @@ test('a site with mirrors', { skip }, async (t) => {
     assert.deepEqual(origin.requests.filter((path) => !path.startsWith('/_rhizome/')), []);
     assert.ok([...world.takeBlockRequests()].filter((cid) => cid.startsWith('bafybei')).length > 5, 'inner shards were read');
     assert.equal((await fetchIn(page, '/many/missing')).status, 404);
+  });
+
+  await t.test("a first visit lands on its fragment, and gets the origin's types and encodings", async (t) => {
+    const page = await freshPage(t);
+    assert.equal(await visit(page, `${url}/long.html#end`), 'Grüße');
+    await page.waitForFunction(() => scrollY > 5000 && navigator.serviceWorker.controller);
+    assert.equal(await visit(page, `${url}/latin.html`), 'Grüße');
+    assert.equal((await fetchIn(page, '/f.py'))['content-type'], 'text/plain; charset=utf-8');
+    for (const name of [...TYPED, 'latin.html', 'long.html']) {
+      const { headers } = await get(url, `/${name}`);
+      assert.equal((await fetchIn(page, `/${name}`))['content-type'], headers['content-type'], name);
+    }
   });
 
   await t.test('fetches only the blocks of a range, and streams', async (t) => {
