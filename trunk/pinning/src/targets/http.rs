@@ -99,6 +99,10 @@ impl Server {
             return Ok(body);
         }
         let message = format!("{} responded with {status}", self.url);
+        if status.is_redirection() {
+            let hint = "use the final URL; for a kubo gateway, write 127.0.0.1 for localhost";
+            return Err(unavailable(message, "redirects are not followed").hint(hint));
+        }
         Err(unavailable(message, String::from_utf8_lossy(&body).trim()))
     }
 
