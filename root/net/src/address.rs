@@ -119,9 +119,9 @@ impl PeerAddress {
             return Ok(vec![literal]);
         }
         let host = || self.host.clone();
-        let looking = tokio::net::lookup_host((self.host.as_str(), self.port));
+        let looking = crate::dns::lookup(&self.host, self.port);
         let mut found = match tokio::time::timeout(RESOLVE_LIMIT, looking).await {
-            Ok(Ok(found)) => found.collect::<Vec<_>>(),
+            Ok(Ok(found)) => found,
             Ok(Err(source)) => return Err(ResolveError::Failed { host: host(), source }),
             Err(_) => return Err(ResolveError::Slow { host: host() }),
         };

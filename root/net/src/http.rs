@@ -8,7 +8,7 @@ use std::error::Error;
 pub fn client() -> ClientBuilder {
     // Fails only if the process already has a provider.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    Client::builder().redirect(redirect::Policy::none())
+    Client::builder().redirect(redirect::Policy::none()).dns_resolver(crate::dns::HttpResolver)
 }
 
 /// Reads a body, but stops once it exceeds `bytes_max`. A longer result is therefore incomplete.

@@ -12,6 +12,7 @@ mod admission;
 mod cable;
 mod config;
 mod congestion;
+pub mod dns;
 mod endpoint;
 mod frame;
 pub mod http;

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use std::ffi::OsString;
 use std::fs;
 use std::io::ErrorKind;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 /// What the file is called.
@@ -76,6 +76,8 @@ pub(crate) struct PodConfig {
     /// Whether to find devices on the local network and be found there; on by default. Whoever
     /// listens there learns that a pod is here, and no more.
     pub(crate) lan: Option<bool>,
+    /// DNS servers to use instead of the system's.
+    pub(crate) dns_servers: Option<Vec<IpAddr>>,
     /// A tenant's sustained bytes per second, in each direction.
     pub(crate) tenant_bandwidth: Option<limits::Bandwidth>,
     /// A tenant's sustained events and messages per second; 0 is unlimited.
@@ -126,6 +128,7 @@ impl PodConfig {
             advertise: self.advertise.or(next.advertise),
             host: self.host.or(next.host),
             lan: self.lan.or(next.lan),
+            dns_servers: self.dns_servers.or(next.dns_servers),
             tenant_bandwidth: self.tenant_bandwidth.or(next.tenant_bandwidth),
             tenant_rate: self.tenant_rate.or(next.tenant_rate),
             tenant_burst_s: self.tenant_burst_s.or(next.tenant_burst_s),
@@ -190,6 +193,7 @@ impl PodConfig {
             admin_domain: text("RHIZOME_ADMIN_DOMAIN")?,
             console_url: text("RHIZOME_CONSOLE_URL")?,
             advertise,
+            dns_servers: addresses(text("RHIZOME_DNS_SERVERS")?, "RHIZOME_DNS_SERVERS")?,
             host: parsed(text("RHIZOME_HOST")?, "RHIZOME_HOST", "true or false")?,
             lan: parsed(text("RHIZOME_LAN")?, "RHIZOME_LAN", "true or false")?,
             tenant_bandwidth: limits::variable(text, "RHIZOME_TENANT_BANDWIDTH")?,
@@ -235,6 +239,11 @@ fn paths(dir: &Path) -> Vec<PathBuf> {
     let own = ProjectDirs::from("", "", "rhizome").map(|dirs| dirs.config_dir().join(FILE));
     let system = cfg!(unix).then(|| PathBuf::from("/etc/rhizome").join(FILE));
     [Some(dir.join(FILE)), own, system].into_iter().flatten().collect()
+}
+
+fn addresses(text: Option<String>, name: &str) -> Result<Option<Vec<IpAddr>>, ApiError> {
+    let Some(text) = text else { return Ok(None) };
+    text.split(',').map(|one| parsed(Some(one.trim().to_owned()), name, "an IP address")).collect()
 }
 
 fn parsed<T: std::str::FromStr>(

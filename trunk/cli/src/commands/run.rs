@@ -1,5 +1,7 @@
 //! `rhizome run` and `rhizome stop`: the pod as a process.
 
+mod system;
+
 use crate::config::PodConfig;
 use crate::context::Context;
 use crate::daemon::is_started_by_hand;
@@ -87,6 +89,7 @@ pub(super) async fn perform(args: RunArgs, context: &Context) -> Result<Exit, Ap
     }
     platform::open_many_files();
     let config = args.config().or(PodConfig::of_surroundings(&context.dir)?);
+    system::prepare(&config)?;
     let settings = settings(&config, context);
     let options = PodOptions {
         dir: context.dir.clone(),
