@@ -95,6 +95,9 @@ methods! {
     /// Shuts down the pod after finishing requests in progress and flushing to disk.
     PodStop = "pod.stop": Empty => Empty
         { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Counts what is still to be exchanged with the connected devices.
+    PodBacklog = "pod.backlog": Empty => pod::BacklogAnswer
+        { apps: No, space: No, lens: No, console: No, audit: No };
     /// Starts the web console if needed, and returns a single-use sign-in link.
     ConsoleOpen = "console.open": console::OpenRequest => console::OpenAnswer
         { apps: No, space: No, lens: No, console: No, audit: No };

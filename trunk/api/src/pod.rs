@@ -23,3 +23,23 @@ pub struct PingAnswer {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replaced: bool,
 }
+
+/// What the current identity and its spaces still have to exchange with connected devices.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct BacklogAnswer {
+    /// Those that another pod or a cloud peer also stores.
+    pub replicas: Vec<Backlog>,
+}
+
+/// The backlog of an identity or space.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct Backlog {
+    /// Its kind and name.
+    pub name: String,
+    /// The names of the connected devices that have announced what they store.
+    pub peers: Vec<String>,
+    /// Changes, confirmations and attachments still to be received.
+    pub incoming: u64,
+    /// Changes and attachments still to be sent.
+    pub outgoing: u64,
+}

@@ -106,6 +106,8 @@ pub(crate) enum Command {
     /// Stop the background pod.
     #[command(before_help = "Examples:\n  rhizome stop\n")]
     Stop,
+    /// Exchange all changes with the reachable devices, then exit.
+    Sync(crate::commands::sync::SyncArgs),
     /// List, link, rename and remove devices.
     #[command(subcommand, arg_required_else_help = true, before_help = device::EXAMPLES)]
     Device(device::DeviceCommand),
@@ -228,6 +230,7 @@ impl Command {
             Self::Status => "status",
             Self::Run(_) => "pod.run",
             Self::Stop => "pod.stop",
+            Self::Sync(_) => crate::commands::sync::NAME,
             Self::Device(command) => command.method(),
             Self::Cluster(command) => command.method(),
             Self::Peer(command) => command.method(),

@@ -41,6 +41,7 @@ pub(crate) mod site;
 pub(crate) mod snapshot;
 pub(crate) mod space;
 mod status;
+pub(crate) mod sync;
 pub(crate) mod uninstall;
 
 use crate::arguments::Command;
@@ -56,6 +57,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Init(args) => init::perform(args, context).await,
         Command::Status => status::perform(context).await,
         Command::Run(args) => run::perform(args, context).await,
+        Command::Sync(args) => sync::perform(args, context).await,
         Command::Stop => run::stop(context).await,
         Command::Device(command) => device::perform(command, context).await,
         Command::Cluster(command) => cluster::perform(command, context).await,

@@ -53,7 +53,7 @@ fn main() -> ExitCode {
     let name = cli.command.method();
     // A pod ends by itself when it is asked to; who is in a hurry asks again.
     let presses = match cli.command {
-        Command::Run(_) | Command::Mount(_) => 2,
+        Command::Run(_) | Command::Mount(_) | Command::Sync(_) => 2,
         Command::Mirror(commands::mirror::MirrorCommand::Run(_)) => 2,
         // The program that has the terminal decides.
         Command::Dev(_) | Command::Data(DataCommand::Edit(_)) => usize::MAX,

@@ -5,6 +5,7 @@
 
 mod alarm;
 pub mod app;
+mod backlog;
 mod cluster;
 mod data;
 mod device;
@@ -48,6 +49,7 @@ pub(crate) fn register(features: &mut Features) {
         bare Status => status::status;
         plain Doctor => doctor::doctor;
         bare PodPing => process::ping;
+        plain PodBacklog => backlog::backlog;
         bare PodStop => process::stop;
         plain IdentityCreate => identity::create;
         bare IdentityList => identity::list;

@@ -16,7 +16,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         &["device", "peer", "identity", "space", "proposal", "app", "mcp", "site"],
     ),
     ("Backup and recovery", &["backup", "pin", "recovery", "snapshot"]),
-    ("This computer", &["run", "stop", "config", "service", "completions", "uninstall"]),
+    ("This computer", &["run", "stop", "sync", "config", "service", "completions", "uninstall"]),
     ("Troubleshooting", &["doctor", "netcheck", "log", "quarantine", "alarm", "cluster"]),
     ("App development", &["dev", "schema", "reducer"]),
     ("Hosting", &["serve", "admin", "mirror", "gateway"]),

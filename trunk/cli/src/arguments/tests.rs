@@ -216,6 +216,7 @@ const MAIN_HELP: Expect = expect![[r#"
      This computer:
       run          Run the pod in the foreground
       stop         Stop the background pod
+      sync         Exchange all changes with the reachable devices, then exit
       config       Show and change the pod's settings
       service      Start the pod automatically at login
       completions  Print a shell completion script

@@ -1,0 +1,54 @@
+//! `pod.backlog`: what is still to be exchanged with the connected devices.
+
+use rhizome_api::holding::SPACE;
+use rhizome_api::pod::{Backlog, BacklogAnswer};
+use rhizome_api::{ApiError, DeviceKind, Empty};
+use rhizome_node::documents::totals::Totals;
+use rhizome_node::identity::facts::Facts;
+use rhizome_node::{Caller, Identity};
+use tokio::task::block_in_place;
+
+/// Reports on the identity and each of its spaces.
+pub async fn backlog(caller: &Caller, _: Empty) -> Result<BacklogAnswer, ApiError> {
+    let identity = caller.identity()?;
+    let mut replicas = Vec::from_iter(of_replica("private data".to_owned(), &identity).await?);
+    for space in caller.node().holdings(&identity).await {
+        if space.kind() == SPACE {
+            let name = space.to_string();
+            replicas.extend(match space.replica() {
+                Some(replica) => of_replica(name, replica).await?,
+                None => Some(Backlog { name, ..Backlog::default() }),
+            });
+        }
+    }
+    Ok(BacklogAnswer { replicas })
+}
+
+/// Returns `None` if there is no device that this pod could dial.
+async fn of_replica(name: String, replica: &Identity) -> Result<Option<Backlog>, ApiError> {
+    let mut facts = Facts::of(replica).await?;
+    if facts.removed.is_some() || facts.others().all(|it| it.kind == DeviceKind::Browser) {
+        return Ok(None);
+    }
+    facts.overlook_stalled(replica);
+    let index = replica.handle.index();
+    block_in_place(|| facts.count_attachments(index))?;
+    let missing = block_in_place(|| Totals::of(replica, &facts)?.missing(index))?;
+    let status = &facts.status;
+    let unconfirmed = if facts.lacks_quorum() { 0 } else { facts.unplaced() };
+    let incoming = missing + unconfirmed + status.checkpoint_blocks_awaited;
+    let mut backlog = Backlog { name, incoming, ..Backlog::default() };
+    for peer in status.peers.iter().filter(|it| it.greeted && facts.is_connected(&it.device)) {
+        let Some(member) = facts.members.get(&peer.device).filter(|it| facts.keeps_copy(it)) else {
+            continue;
+        };
+        backlog.peers.push(member.name.clone());
+        let unapplied = peer.order_at.saturating_sub(status.applied.i);
+        backlog.incoming = backlog.incoming.saturating_add(peer.ahead.max(unapplied));
+        backlog.outgoing += peer.lacking;
+        if facts.fetches_attachments(member) {
+            backlog.outgoing += facts.lacks_attachments(&member.id);
+        }
+    }
+    Ok(Some(backlog))
+}
