@@ -3,7 +3,7 @@
 use crate::build::{self, workspace};
 use crate::step::{Outcome, Step, all};
 use crate::tool::Tool::{self, Chromium, Node, Packages, WasmTarget};
-use crate::{Options, firestore, fuzz, js, mixed, sim, web};
+use crate::{Options, firestore, fuzz, js, mixed, platforms, sim, web};
 use std::path::Path;
 
 /// One check.
@@ -153,6 +153,20 @@ pub const CHECKS: &[Check] = &[
         daily: false,
         needs: &[WasmTarget, Node, SDK, CONSOLE],
         run: js::install,
+    },
+    Check {
+        name: "arm",
+        about: "the ARM64 package syncs with a native pod, under emulation",
+        daily: false,
+        needs: &[WasmTarget, Node, SDK, CONSOLE, Tool::Qemu],
+        run: platforms::arm,
+    },
+    Check {
+        name: "release",
+        about: "lints the release workflow; type-checks Windows and macOS",
+        daily: false,
+        needs: &[],
+        run: platforms::release,
     },
     Check {
         name: "minimal",

@@ -84,13 +84,13 @@ fn test_files(files: &[String], root: &Path) -> Step {
 }
 
 /// Tests find the `rhizome` binary in the target directory. TAP is not the default in every Node.
-fn test_runner(program: &str, root: &Path) -> Step {
+pub fn test_runner(program: &str, root: &Path) -> Step {
     let options = std::env::var("NODE_OPTIONS").unwrap_or_default() + " --test-reporter=tap";
     Step::program(program).set("CARGO_TARGET_DIR", target(root)).set("NODE_OPTIONS", options)
 }
 
 /// Runs `steps` after building the package, which happens once per run.
-fn with_package(steps: &[Step], root: &Path, options: Options) -> Outcome {
+pub fn with_package(steps: &[Step], root: &Path, options: Options) -> Outcome {
     static PACKAGE: OnceLock<Outcome> = OnceLock::new();
     match PACKAGE.get_or_init(|| package(root, options)) {
         Outcome::Passed => each(steps, root, options.long),

@@ -11,6 +11,7 @@ mod fuzz;
 mod js;
 mod mixed;
 mod output;
+mod platforms;
 mod programs;
 mod setup;
 mod sim;

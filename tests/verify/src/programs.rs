@@ -8,10 +8,11 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 /// The checks whose tests use these programs.
-const CHECKS: [&str; 4] = ["unit", "it", "browsers", "hosting"];
+const CHECKS: [&str; 5] = ["unit", "it", "browsers", "hosting", "release"];
 
 /// The name that tests use, the conda-forge package, and the executable in it.
-const CONDA: [(&str, &str, &str); 4] = [
+const CONDA: [(&str, &str, &str); 5] = [
+    ("actionlint", "actionlint", "actionlint"),
     ("ipfs", "kubo>=0.40", "ipfs"),
     ("minio", "minio-server>=2025", "minio"),
     ("node22", "nodejs=22", "node"),
@@ -26,7 +27,8 @@ const PYPI: [(&str, &str, bool); 3] = [
 ];
 
 /// The executable and its Debian package. `.ci/run` installs these.
-const DEBIAN: [(&str, &str); 11] = [
+const DEBIAN: [(&str, &str); 12] = [
+    ("dnsmasq", "dnsmasq-base"),
     ("fusermount3", "fuse3"),
     ("ip", "iproute2"),
     ("litmus", "litmus"),

@@ -21,6 +21,7 @@ pub enum Tool {
     Chromium,
     FirefoxAndWebKit,
     CxxCompiler,
+    Qemu,
 }
 
 /// How a tool is installed.
@@ -44,6 +45,7 @@ impl Tool {
             Self::Chromium => "Chromium".to_owned(),
             Self::FirefoxAndWebKit => "Firefox and WebKit".to_owned(),
             Self::CxxCompiler => "a C++ compiler".to_owned(),
+            Self::Qemu => "qemu-aarch64".to_owned(),
         }
     }
 
@@ -64,6 +66,7 @@ impl Tool {
                 let script = root.join("sdk/js/test/engines/missing.js");
                 stdout("node", &[&script.to_string_lossy()]).is_some_and(|names| names.is_empty())
             }
+            Self::Qemu => runs("qemu-aarch64"),
             Self::CxxCompiler => runs(&std::env::var("CXX").unwrap_or_else(|_| "c++".to_owned())),
         }
     }
@@ -84,6 +87,7 @@ impl Tool {
             Self::Chromium => Installer::Apt("chromium"),
             Self::FirefoxAndWebKit => Installer::Apt("firefox-esr webkit2gtk-driver xvfb xauth"),
             Self::CxxCompiler => Installer::Apt("g++"),
+            Self::Qemu => Installer::Apt("qemu-user"),
         }
     }
 }

@@ -41,9 +41,9 @@ export async function call(pod, method, body = {}) {
   };
 }
 
-export async function linkDevice(t, admin, kind) {
+export async function linkDevice(t, admin, kind, pod) {
   const at = `127.0.0.1:${await readFile(join(admin.dir, 'port'))}`;
-  const pod = await Pod.empty(t);
+  pod ??= await Pod.empty(t);
   const offer = await call(admin, 'device.link');
   const code = (await offer('code')).words;
   const joining = await call(pod, 'device.join', { code, name: 'second', kind, at: [at] });

@@ -3,8 +3,9 @@
 set -euo pipefail
 umask 022
 
-readonly USAGE="Usage: $0 [--out FOLDER] [--binary FILE] [--prebuilt-wasm]
+readonly USAGE="Usage: $0 [--out FOLDER] [--binary FILE] [--prebuilt-wasm] [--arm64]
 
+  --arm64          cross-compile a static binary for 64-bit ARM; needs qemu-aarch64
   --out FOLDER     where to write the packages [default: target/dist]
   --binary FILE    package this binary instead of making a release build
   --prebuilt-wasm  use sdk/js/wasm as it is"
@@ -17,18 +18,25 @@ fail() {
 
 root=$(realpath "$(dirname "$0")/../../..")
 target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
-out=$target/dist binary='' prebuilt_wasm=''
+out=$target/dist binary='' prebuilt_wasm='' arm64=''
 while (($#)); do
   case $1 in
     --out) out=$(realpath -m "${2:?--out needs a folder}"); shift ;;
     --binary) binary=$(realpath -e "${2:?--binary needs a file}"); shift ;;
     --prebuilt-wasm) prebuilt_wasm=yes ;;
+    --arm64) arm64=yes ;;
     -h | --help) echo "$USAGE"; exit ;;
     *) fail "unknown option $1"$'\n'"$USAGE" ;;
   esac
   shift
 done
 have npm || fail 'cannot build the phone app: Node.js with npm is not installed'
+machine=$(uname -m) emulator=()
+if [ -n "$arm64" ] && [ "$machine" != aarch64 ]; then
+  machine=aarch64 emulator=(qemu-aarch64)
+  have qemu-aarch64 || fail 'cannot generate the man pages: qemu-user is not installed'
+fi
+rhizome() { "${emulator[@]}" "$binary" "$@"; }
 
 cd "$root"
 export CARGO_TARGET_DIR=$target
@@ -39,7 +47,10 @@ compile() {
   [ -n "$prebuilt_wasm" ] || node sdk/js/scripts/build.js
   [ trunk/console/node_modules/.package-lock.json -nt trunk/console/package-lock.json ] ||
     npm ci --prefix trunk/console --include=dev --ignore-scripts --no-audit
-  if [ -z "$binary" ]; then
+  if [ -z "$binary" ] && [ -n "$arm64" ]; then
+    RHIZOME_CONSOLE_REQUIRED=1 trunk/cli/package/cross.sh build aarch64-unknown-linux-musl --release
+    binary=$target/cross/aarch64-unknown-linux-musl/release/rhizome
+  elif [ -z "$binary" ]; then
     RHIZOME_CONSOLE_REQUIRED=1 cargo build --locked --release -p rhizome-cli
     binary=$target/release/rhizome
   fi
@@ -48,14 +59,15 @@ compile() {
 # Fills an installation prefix.
 stage() {
   local share=$1/share
-  install -D --strip "$binary" "$1/bin/rhizome"
+  install -D "$binary" "$1/bin/rhizome"
+  [ -n "$arm64" ] || strip "$1/bin/rhizome"
   node trunk/console/phone/build.js "$share/rhizome/app"
-  "$binary" man --quiet --to "$share/man/man1"
+  rhizome man --quiet --to "$share/man/man1"
   gzip -9n "$share"/man/man1/*.1
   mkdir -p "$share"/{bash-completion/completions,zsh/site-functions,fish/vendor_completions.d}
-  "$binary" completions bash >"$share/bash-completion/completions/rhizome"
-  "$binary" completions zsh >"$share/zsh/site-functions/_rhizome"
-  "$binary" completions fish >"$share/fish/vendor_completions.d/rhizome.fish"
+  rhizome completions bash >"$share/bash-completion/completions/rhizome"
+  rhizome completions zsh >"$share/zsh/site-functions/_rhizome"
+  rhizome completions fish >"$share/fish/vendor_completions.d/rhizome.fish"
   install -Dm644 -t "$share/applications" trunk/cli/package/rhizome.desktop
   install -Dm644 trunk/console/app/logo.svg "$share/icons/hicolor/scalable/apps/rhizome.svg"
   install -Dm644 -t "$share/doc/rhizome" README.md LICENSE-APACHE LICENSE-MIT
@@ -81,8 +93,12 @@ deb() (
   cat "$root"/LICENSE-{MIT,APACHE} >deb/usr/share/doc/rhizome/copyright
   # dpkg-shlibdeps insists on this file.
   touch debian/control
-  depends=$(dpkg-shlibdeps -O deb/usr/bin/rhizome)
-  architecture=$(dpkg --print-architecture)
+  if [ -n "$arm64" ]; then
+    depends=ca-certificates architecture=arm64
+  else
+    depends=$(dpkg-shlibdeps -O deb/usr/bin/rhizome)
+    architecture=$(dpkg --print-architecture)
+  fi
   cat >deb/DEBIAN/control <<END
 Package: rhizome
 Version: $version
@@ -103,8 +119,8 @@ END
 )
 
 compile >&2
-version=$("$binary" --version | cut -d' ' -f2)
-name=rhizome-$version-$(uname -m)-linux
+version=$(rhizome --version | cut -d' ' -f2)
+name=rhizome-$version-$machine-linux
 stage "$work/$name" >&2
 mkdir -p "$out"
 tarball

@@ -47,12 +47,13 @@ export class Pod {
     return Pod.configured(t, {}, ...flags);
   }
 
-  static async configured(t, settings, ...flags) {
+  /** `command` is not a setting: it replaces the binary that runs the pod. */
+  static async configured(t, { command, ...settings }, ...flags) {
     const lines = Object.entries(settings).map(([key, value]) => `${key} = ${JSON.stringify(value)}`);
     // Port 0 keeps the apps' listener off the default port, which other pods may want.
     const dir = await folderWith('pod', { 'apps.json': '{"version":1,"port":0,"apps":[]}' });
     await writeFile(join(dir, 'config.toml'), ['[pod]', ...lines].join('\n'));
-    const pod = Object.assign(new Pod(), { dir, flags, home: dirname(dir) });
+    const pod = Object.assign(new Pod(), { dir, flags, command, home: dirname(dir) });
     t.after(() => pod.stop());
     await pod.start();
     return pod;
@@ -65,7 +66,8 @@ export class Pod {
   }
 
   async start() {
-    const child = spawn(PROGRAM, ['run', '--no-lan', '--dir', this.dir, ...this.flags], {
+    const [program, ...args] = this.command ?? [PROGRAM];
+    const child = spawn(program, [...args, 'run', '--no-lan', '--dir', this.dir, ...this.flags], {
       stdio: ['ignore', 'ignore', 'pipe'],
       env: { ...process.env, ...(this.home && { HOME: this.home }) },
     });

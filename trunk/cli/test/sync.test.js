@@ -1,0 +1,48 @@
+// `rhizome sync --once`, with two pods that never run at the same time.
+
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { addTenant, linkDevice, startHost } from '../../admin/test/support.js';
+import { PROGRAM, TIMEOUT_MS, folderWith } from '../../console/test/pod.js';
+
+function syncOnce({ dir, home }, timeoutMs = TIMEOUT_MS) {
+  const env = { ...process.env, HOME: home, RHIZOME_LAN: 'false' };
+  const args = ['sync', '--once', '--timeout', `${timeoutMs}ms`, '--json', '--dir', dir];
+  return JSON.parse(spawnSync(PROGRAM, args, { env }).stdout);
+}
+
+test('pods that are never up together exchange files and documents', async (t) => {
+  const host = await startHost(t);
+  const first = await addTenant(t, host, 'Ana');
+  const second = await linkDevice(t, first, 'laptop');
+  const [here, there] = [await folderWith('Photos', { old: 'old' }), await folderWith('Photos')];
+  const sync = (pod) => assert.equal(syncOnce(pod).error ?? null, null);
+  await first.run('folder', 'add', here);
+  await first.run('space', 'create', 'Trip');
+  // A pod that was running keeps running.
+  [first, second].forEach(sync);
+  await second.run('folder', 'add', there);
+  await second.stop();
+  await first.run('data', 'set', 'plans/rome', 'days=3', '--space', 'Trip');
+  await first.stop();
+
+  const photo = randomBytes(3 << 20);
+  writeFileSync(join(here, 'photo.jpg'), photo);
+  writeFileSync(join(there, 'reply.txt'), 'reply');
+  for (const pod of [first, second, first]) {
+    sync(pod);
+    await assert.rejects(pod.run('status'));
+  }
+  assert.ok(readFileSync(join(there, 'photo.jpg')).equals(photo));
+  assert.equal(readFileSync(join(here, 'reply.txt'), 'utf8'), 'reply');
+
+  await host.stop();
+  assert.equal(syncOnce(second, 500).error.id, 'RZ-0201');
+  await assert.rejects(second.run('status'));
+  await second.start();
+  assert.equal((await second.run('data', 'get', 'plans/rome', '--space', 'Trip')).document.fields.days, 3);
+});
