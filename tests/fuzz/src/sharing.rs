@@ -1,4 +1,4 @@
-//! Reads the bytes as each format of `trunk/space`, and as a site message.
+//! Reads the bytes as each format of `trunk/space` and `trunk/signup`, and as a site message.
 
 use rhizome_identity::{ControlState, Genesis};
 use rhizome_replica::Tick;
@@ -20,6 +20,7 @@ pub fn run(bytes: &[u8]) -> u32 {
     let mut passed = u32::from(Presence::default().receive(&SPACE, SPACE.voters()[0], bytes, 0));
     passed += u32::from(rhizome_space::proposal::Signed::from_bytes(bytes).is_ok());
     passed += u32::from(rhizome_site::protocol::is_message(bytes));
+    passed += signup(bytes);
     let as_text = String::from_utf8_lossy(bytes).parse::<InviteLink>().ok();
     if let Some(link) = as_text.or_else(|| rhizome_block::decode(bytes).ok()) {
         passed += u32::from(link.to_url(None).parse::<InviteLink>().is_ok());
@@ -45,4 +46,15 @@ pub fn run(bytes: &[u8]) -> u32 {
     let mut recipient = Profile::default();
     recipient.add_key(&[2; 32]);
     passed + u32::from(Letter::open(bytes, &recipient).is_some())
+}
+
+fn signup(bytes: &[u8]) -> u32 {
+    use rhizome_signup::{Request, Response, SignupLink, relay::RelayMessage};
+    if let Ok(link) = String::from_utf8_lossy(bytes).parse::<SignupLink>() {
+        assert_eq!(link.to_url(None).parse::<SignupLink>().ok(), Some(link));
+        return 1;
+    }
+    u32::from(Request::from_bytes(bytes).is_ok())
+        + u32::from(Response::from_bytes(bytes).map(Response::into_error).is_ok())
+        + u32::from(RelayMessage::from_bytes(bytes).is_ok())
 }

@@ -49,6 +49,7 @@ const STORED: &[(&str, &str, u32)] = &[
     ("sharing", "trunk/space/fixtures/space-link-v1.txt", 1),
     ("sharing", "trunk/space/fixtures/space-letter-v1.cbor", 1),
     ("sharing", "trunk/space/fixtures/space-call-v1.cbor", 1),
+    ("sharing", "trunk/signup/fixtures/signup-link-v1.txt", 1),
     ("sharing", "trunk/site/fixtures/site-call-v1.cbor", 1),
     ("sharing", "trunk/space/fixtures/space-call-log-v1.cbor", 2),
     ("sharing", "trunk/space/fixtures/membership-v1.json", 1),

@@ -16,7 +16,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("event", &["root/log"]),
     ("control", &["root/identity", "root/replica"]),
     ("session", &["root/replica", "root/net"]),
-    ("sharing", &["trunk/space"]),
+    ("sharing", &["trunk/space", "trunk/signup"]),
     ("raft", &["root/raft", "root/cluster"]),
     ("snapshot", &["root/block", "root/replica", "root/seal"]),
     ("car", &["root/block", "root/store"]),

@@ -26,6 +26,7 @@ pub const PURE: &[&str] = &[
     "rhizome-engine",
     "rhizome-import",
     "rhizome-api",
+    "rhizome-signup",
     "rhizome-request",
     "rhizome-space",
     "rhizome-lens",

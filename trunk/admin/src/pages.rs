@@ -6,6 +6,7 @@ mod domains;
 mod health;
 mod invitations;
 mod mirrors;
+mod signups;
 mod sites;
 mod tenants;
 mod usage;
@@ -19,6 +20,7 @@ pub(crate) const SECTIONS: &[Section] = &[
     tenants::SECTION,
     usage::SECTION,
     invitations::SECTION,
+    signups::SECTION,
     domains::SECTION,
     sites::SECTION,
     mirrors::SECTION,

@@ -60,6 +60,7 @@ mod secret;
 pub mod select;
 #[cfg(test)]
 mod shapes;
+pub mod signup;
 pub mod site;
 pub mod snapshot;
 pub mod social;

@@ -15,6 +15,7 @@ use crate::reducer::{
     ReducerEvent, ReducerListAnswer, ReducerRequest, ReducerState, ReducerVerified,
 };
 use crate::schema::{InstalledSchema, SchemaAddRequest, SchemaListAnswer};
+use crate::signup::{CreateSignupRequest, RevokeSignupRequest, Signup, SignupsAnswer};
 use crate::social_admin::{
     DismissReportRequest, DomainBlockRequest, ModerationAnswer, SocialDomainRequest,
     SocialOverview, SuspensionRequest,
@@ -268,6 +269,15 @@ methods! {
         { apps: No, space: No, lens: No, console: No, audit: No };
     /// Revokes an invitation. Existing tenants are unaffected.
     InviteRevoke = "admin.invite.revoke": admin::UninviteRequest => admin::Invitation
+        { apps: No, space: No, lens: No, console: No, audit: Yes };
+    /// Creates a public link with which browsers create accounts at this host.
+    SignupCreate = "admin.signup.create": CreateSignupRequest => Signup
+        { apps: No, space: No, lens: No, console: No, audit: Yes };
+    /// Lists the sign-up links.
+    SignupList = "admin.signup.list": Empty => SignupsAnswer
+        { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Revokes a sign-up link. Existing accounts can still sign in with it.
+    SignupRevoke = "admin.signup.revoke": RevokeSignupRequest => Signup
         { apps: No, space: No, lens: No, console: No, audit: Yes };
     /// Adds a domain and requests its certificate.
     DomainAdd = "admin.domain.add": AddDomainRequest => Domain

@@ -89,6 +89,14 @@ problems! {
         "The operation requires the recovery kit.";
     NOT_ADMITTED = "RZ-0212", Unavailable, Error,
         "This device's enrollment record is missing; connect another device to fetch it.";
+    SIGNUP_ENDED = "RZ-0220", PermissionDenied, NotPermitted,
+        "The sign-up link is unknown, has expired or was revoked.";
+    SIGNUP_EXHAUSTED = "RZ-0221", ResourceExhausted, Quota, "The sign-up link is used up.";
+    SIGNUP_THROTTLED = "RZ-0222", Unavailable, Error,
+        "The sign-up link has reached an hourly limit; try again later.";
+    HOST_KEY = "RZ-0223", PermissionDenied, NotPermitted,
+        "The host's key differs from the one in the sign-up link.";
+    PASSKEY_UNKNOWN = "RZ-0224", NotFound, NotFound, "The host has no account for the passkey.";
     DAMAGED = "RZ-0301", DataLoss, Damaged, "Data on this device is damaged.";
     DISK = "RZ-0302", ResourceExhausted, Quota,
         "The disk is full, read-only or failing; reads still work.";

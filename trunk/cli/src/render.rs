@@ -27,6 +27,7 @@ pub(crate) mod recovery;
 pub(crate) mod reducer;
 pub(crate) mod schema;
 pub(crate) mod search;
+pub(crate) mod signup;
 pub(crate) mod site;
 pub(crate) mod snapshot;
 pub(crate) mod space;

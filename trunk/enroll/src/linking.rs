@@ -21,7 +21,7 @@ pub(crate) mod relay;
 pub mod relink;
 
 pub use joining::{first_sync, join};
-pub use relay::server::forward as relay_to_admitter;
+pub use relay::server::{RelayListener, forward as relay_to_admitter};
 
 use data_encoding::HEXLOWER;
 use invitation::Offer;

@@ -157,6 +157,9 @@ async fn perform(
     let (facts, tenant) = (Facts::of(identity).await?, &identity.id());
     let command = serde_json::from_slice(frame)
         .map_err(|_| ApiError::new(Problem::PEER_VERSION, "the host does not know this command"))?;
+    if !matches!(command, Command::ListTokens(_) | Command::ListMirrors(_)) {
+        rhizome_host::signup::require_invited(node, &identity.home, "gateway tokens or mirrors")?;
+    }
     let actor = &Actor::Tenant(tenant.to_string());
     Ok(match command {
         Command::CreateToken(request) => {

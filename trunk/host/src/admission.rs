@@ -6,7 +6,7 @@
 //! invited.
 
 use crate::arrivals::Arrivals;
-use crate::invitations::Invitations;
+use crate::invitations::{Invitations, assign_domain};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
 use rhizome_home::{IdentityHome, IdentityMeta, Tenancy};
@@ -85,13 +85,8 @@ async fn converse(
             return Err(refused("this pod is already a trusted device of that identity"));
         }
         Ok(_) => Some(known_device(node, &home, &records).await?),
-        Err(_) if fs4::available_space(node.dir()).is_ok_and(|free| free < FREE_BYTES_TAKEN_IN) => {
-            return Err(refused(DISK_FULL));
-        }
-        Err(_) if !is_invited => return Err(refused(NOT_INVITED)),
-        Err(_) if limits::refuses(node, &home) => return Err(refused(limits::OUT_OF_MEMORY)),
-        Err(_) if node.is_crowded() => return Err(PodError::Crowded.into()),
-        Err(_) => None,
+        Err(_) if !is_invited && !is_disk_full(node) => return Err(refused(NOT_INVITED)),
+        Err(_) => check_capacity(node, &home).map(|()| None)?,
     };
     let (device, in_use) = match &before {
         Some((device, false)) => (device.clone(), true),
@@ -115,6 +110,23 @@ async fn converse(
         }
     }
     say(sender, &HostMessage::Hosted).await
+}
+
+/// Checks that the host has the resources for another tenant.
+pub(crate) fn check_capacity(node: &Node, home: &IdentityHome) -> Result<(), ApiError> {
+    if is_disk_full(node) {
+        Err(refused(DISK_FULL))
+    } else if limits::refuses(node, home) {
+        Err(refused(limits::OUT_OF_MEMORY))
+    } else if node.is_crowded() {
+        Err(PodError::Crowded.into())
+    } else {
+        Ok(())
+    }
+}
+
+fn is_disk_full(node: &Node) -> bool {
+    fs4::available_space(node.dir()).is_ok_and(|free| free < FREE_BYTES_TAKEN_IN)
 }
 
 pub(crate) fn refused(why: &str) -> ApiError {
@@ -149,10 +161,14 @@ async fn begin(
             return Err(error);
         }
     };
-    invitation.assign_domain(&home);
+    assign_domain(&home, invitation.domain.as_deref());
     let identity = node.open(&home)?;
     node.storage().map_or(Ok(()), |storage| storage.save_notes(&identity))?;
-    follow(&identity, records, id).await
+    follow(&identity, records, id).await?;
+    if let Err(error) = crate::signup::lift_limits(node, &home) {
+        tracing::warn!(%error, "cannot lift the limits of an earlier sign-up");
+    }
+    Ok(())
 }
 
 /// Makes the folder of an identity that is hosted from now on, one after the other.
@@ -184,7 +200,7 @@ pub(crate) async fn settle_in(
 
 /// The keys with which an identity is hosted here, and whether they were removed from it. Whoever
 /// asks may know of a removal that this host never heard of.
-async fn known_device(
+pub(crate) async fn known_device(
     node: &Node,
     home: &IdentityHome,
     records: &[ByteBuf],

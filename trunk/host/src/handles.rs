@@ -83,6 +83,7 @@ pub async fn respond(
     authorize(node, tenant, caller).await?;
     match request {
         InboxRequest::Claim(name, card) if card.is_valid() => {
+            crate::signup::require_invited(node, &tenant.home, "handles")?;
             registry::claim(node, tenant, &name, &card).map(Response::Handle)
         }
         InboxRequest::Claim(..) => Err(refused("the contact key is invalid")),

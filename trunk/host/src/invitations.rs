@@ -68,15 +68,6 @@ impl Invitation {
         format!("rhizome-peer://{address}#{key}.{}", self.code)
     }
 
-    /// Notes a new tenant's domain. If that fails, the tenant is served under the default one.
-    pub(crate) fn assign_domain(&self, tenant: &IdentityHome) {
-        if let Some(domain) = &self.domain
-            && let Err(error) = tenant.write_note(DOMAIN_NOTE, domain.as_bytes())
-        {
-            tracing::warn!(%error, domain, "cannot store a tenant's domain");
-        }
-    }
-
     fn is_open(&self, now_ms: u64) -> bool {
         self.left > 0 && self.expires_ms.is_none_or(|end| end > now_ms)
     }
@@ -112,13 +103,10 @@ impl Invitations {
     /// Makes one.
     pub fn create(&self, request: InviteRequest) -> Result<Invitation, ApiError> {
         check_quota(request.quota_bytes)?;
-        let (count, label) = (request.count.unwrap_or(1), request.label);
+        let (count, label) = (request.count.unwrap_or(1), checked_label(request.label.as_deref())?);
         let wrong = |message: String| Err(ApiError::new(Problem::INVALID, message));
         if !(1..=COUNT_MAX).contains(&count) {
             return wrong(format!("an invitation must admit 1 to {COUNT_MAX} identities"));
-        }
-        if label.as_ref().is_some_and(|label| label.chars().count() > LABEL_CHARS_MAX) {
-            return wrong(format!("the name must be at most {LABEL_CHARS_MAX} characters"));
         }
         let lifetime_ms = match (request.days, request.expires_in_s) {
             (Some(_), Some(_)) => return wrong("set either days or expires_in_s".to_owned()),
@@ -128,8 +116,8 @@ impl Invitations {
         let created_ms = clock::now_ms();
         let new = Invitation {
             id: HEXLOWER.encode(&clock::random::<4>()),
-            code: BASE32_NOPAD.encode(&clock::random::<CODE_BYTES>()).to_lowercase(),
-            label: label.map(|label| label.trim().to_owned()).filter(|label| !label.is_empty()),
+            code: new_code(),
+            label,
             left: count,
             quota_bytes: request.quota_bytes,
             created_ms,
@@ -211,6 +199,27 @@ impl Invitations {
             let mut kept = kept.unwrap_or_default();
             edit(&mut kept).map(|result| (kept, result))
         })
+    }
+}
+
+pub(crate) fn new_code() -> String {
+    BASE32_NOPAD.encode(&clock::random::<CODE_BYTES>()).to_lowercase()
+}
+
+pub(crate) fn checked_label(label: Option<&str>) -> Result<Option<String>, ApiError> {
+    if label.is_some_and(|label| label.chars().count() > LABEL_CHARS_MAX) {
+        let message = format!("the name must be at most {LABEL_CHARS_MAX} characters");
+        return Err(ApiError::new(Problem::INVALID, message));
+    }
+    Ok(label.map(|label| label.trim().to_owned()).filter(|label| !label.is_empty()))
+}
+
+/// Notes a new tenant's domain. If that fails, the tenant is served under the default one.
+pub(crate) fn assign_domain(tenant: &IdentityHome, domain: Option<&str>) {
+    if let Some(domain) = domain
+        && let Err(error) = tenant.write_note(DOMAIN_NOTE, domain.as_bytes())
+    {
+        tracing::warn!(%error, domain, "cannot store a tenant's domain");
     }
 }
 

@@ -19,6 +19,7 @@ mod methods;
 pub mod reconcile;
 pub mod records;
 mod recovery;
+pub mod signup;
 pub mod site_traffic;
 pub mod sponsoring;
 pub mod tenants;

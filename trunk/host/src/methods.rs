@@ -2,6 +2,7 @@
 
 mod domains;
 mod operations;
+mod signups;
 mod tenants;
 
 use rhizome_api::{ApiError, Problem};
@@ -12,6 +13,9 @@ pub(crate) fn register(features: &mut Features) {
         plain InviteCreate => tenants::invite;
         bare InviteList => tenants::invitations;
         plain InviteRevoke => tenants::uninvite;
+        plain SignupCreate => signups::create;
+        bare SignupList => signups::list;
+        plain SignupRevoke => signups::revoke;
         plain DomainAdd => domains::add;
         bare DomainList => domains::list;
         plain DomainRemove => domains::remove;

@@ -24,7 +24,7 @@ use std::sync::Arc;
 use tokio::sync::Semaphore;
 use tokio::task::block_in_place;
 
-/// Tenants are searched for one kit at a time.
+/// Removed tenants are not indexed, and are searched for one kit at a time.
 static SEARCHES: Semaphore = Semaphore::const_new(1);
 
 /// Answers somebody who says they hold a kit.
@@ -90,9 +90,7 @@ async fn hear_proof(
     let host = node.transport().device_id();
     verify(&recovery.0, SIGN_DOMAIN, &proven(&nonce, &host), &signature)
         .map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))?;
-    // Any key proves itself, and it takes a look at every tenant to find that it is nobody's.
-    let _turn = SEARCHES.acquire().await;
-    block_in_place(|| hosted_by(node, &recovery, root))
+    find(node, recovery, root).await
 }
 
 async fn serve(
@@ -127,12 +125,7 @@ async fn answer_to(identity: &Identity, asked: RecoverMessage) -> Result<Recover
             Ok(RecoverMessage::Blocks { blocks: some_of(identity, &cids).await? })
         }
         RecoverMessage::Admit { record } => {
-            check_room_for_records(identity)?;
-            let record = ControlRecord::from_bytes(&record)
-                .map_err(|error| api_error::record(&error, Problem::PEER_REFUSED))?;
-            let taken = identity.handle.command(Command::Take(Box::new(record))).await;
-            taken.map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))?;
-            Ok(RecoverMessage::Admitted)
+            admit(identity, &record).await.map(|()| RecoverMessage::Admitted)
         }
         _ => Err(ApiError::new(Problem::PEER_REFUSED, "unexpected recovery message")),
     }
@@ -153,32 +146,43 @@ async fn some_of(identity: &Identity, cids: &[Cid]) -> Result<Vec<(Cid, ByteBuf)
     Ok(blocks)
 }
 
-fn hosted_by(
+/// Appends a control record that the kit's holder sent.
+pub(crate) async fn admit(identity: &Identity, record: &[u8]) -> Result<(), ApiError> {
+    check_room_for_records(identity)?;
+    let record = ControlRecord::from_bytes(record)
+        .map_err(|error| api_error::record(&error, Problem::PEER_REFUSED))?;
+    let taken = identity.handle.command(Command::Take(Box::new(record))).await;
+    taken.map(drop).map_err(|error| ApiError::from_error(Problem::PEER_REFUSED, &error))
+}
+
+/// The identity of a kit whose recovery key the caller has proven.
+pub(crate) async fn find(
     node: &Node,
-    recovery: &SigningPublic,
+    recovery: SigningPublic,
     root: Option<SigningPublic>,
 ) -> Result<IdentityId, ApiError> {
-    let among = |homes: Vec<IdentityHome>| {
-        homes.iter().filter_map(|home| home.genesis().ok()).find(|genesis| {
+    if let Some(identity) = node.by_kit(recovery, root) {
+        return Ok(identity);
+    }
+    let has_kit = |home: &IdentityHome| {
+        home.genesis().is_ok_and(|genesis| {
             !genesis.is_space()
-                && genesis.recovery_sign() == *recovery
+                && genesis.recovery_sign() == recovery
                 && root.is_none_or(|root| genesis.root() == root)
         })
     };
-    match among(node.home().identities()?) {
-        Some(genesis) => Ok(genesis.identity_id()),
-        // Who has lost every device has no status that would tell.
-        None if among(tenants::removed(node)?).is_some() => {
-            let message = "this identity was removed from the host; contact the operator now: \
-                           they can restore it for two weeks after removal";
-            Err(ApiError::new(Problem::KIT_OTHER, message))
-        }
-        None => Err(not_hosted()),
+    let _turn = SEARCHES.acquire().await;
+    if !block_in_place(|| tenants::removed(node).map(|all| all.iter().any(has_kit)))? {
+        return Err(not_hosted());
     }
+    // A user who has lost every device has no other way to learn this.
+    let message = "this identity was removed from the host; contact the operator now: \
+                   they can restore it for two weeks after removal";
+    Err(ApiError::new(Problem::KIT_OTHER, message))
 }
 
 /// Opens the identity that answers for a name, unless it was removed meanwhile.
-fn open(node: &Node, name: &str) -> Result<Arc<Identity>, ApiError> {
+pub(crate) fn open(node: &Node, name: &str) -> Result<Arc<Identity>, ApiError> {
     let home = node.by_name(name).ok_or_else(not_hosted)?;
     node.open(&home).map_err(|error| {
         let what = match error.is_passing() {

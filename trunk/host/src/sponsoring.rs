@@ -1,7 +1,7 @@
 //! Hosting a tenant's spaces. Each is a blind tenant of its own, and shares its sponsor's quota.
 
 use crate::admission::{follow, lets_in, refused, settle_in};
-use crate::tenants;
+use crate::{signup, tenants};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::{IdentityMeta, Tenancy, clock};
 use rhizome_identity::{
@@ -10,7 +10,6 @@ use rhizome_identity::{
 use rhizome_node::hosted::{DISK_FULL, FREE_BYTES_TAKEN_IN, check_room_for_records};
 use rhizome_node::quota::Quota;
 use rhizome_node::{Identity, Node, PodError};
-use rhizome_space::keyring::SPACES_MAX;
 use serde_bytes::ByteBuf;
 
 /// The key with which this host would serve a space, and its signed acceptance.
@@ -82,6 +81,7 @@ pub async fn release(
     let home = node.home().identity(space);
     if home.is_sponsored_by(&sponsor.home) {
         tenants::remove(node, &home.folder_name(), false)?;
+        signup::trim_released_spaces(node, &sponsor.home)?;
     }
     Ok(())
 }
@@ -131,12 +131,13 @@ async fn prepare(
 }
 
 fn check_capacity(node: &Node, sponsor: &Identity) -> Result<(), ApiError> {
+    let spaces_max = signup::spaces_max(node, &sponsor.home)?;
     if fs4::available_space(node.dir()).is_ok_and(|free| free < FREE_BYTES_TAKEN_IN) {
         Err(refused(DISK_FULL))
     } else if sponsor.quota.as_ref().is_some_and(Quota::is_used_up) {
         Err(refused("this identity has used up its quota"))
-    } else if sponsor.home.sponsored().len() >= SPACES_MAX {
-        Err(refused(&format!("a tenant can have at most {SPACES_MAX} spaces hosted")))
+    } else if sponsor.home.sponsored().len() >= spaces_max {
+        Err(refused(&format!("a tenant can have at most {spaces_max} spaces hosted")))
     } else if node.is_crowded() {
         Err(PodError::Crowded.into())
     } else {

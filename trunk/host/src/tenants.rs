@@ -177,6 +177,7 @@ pub(crate) fn delete(node: &Node, aside: &IdentityHome) -> Result<Tenant, ApiErr
         let is_other_copy = |home: &IdentityHome| home.dir() != aside.dir() && is_of(home, &id);
         if !hosted(node)?.iter().chain(&removed(node)?).any(is_other_copy) {
             node.hooks().try_for_each(|hook| hook.tenant_deleted(node, &id))?;
+            crate::signup::forget(node, &node.home().identity(&id))?;
         }
     }
     match node.storage() {

@@ -4,6 +4,8 @@
 //! Inside it the session is the one that pods have over QUIC, and so is linking. `wire` carries
 //! their frames.
 
+#[cfg(feature = "hosting")]
+mod account;
 pub(crate) mod forwarded;
 mod space;
 mod wire;
@@ -32,6 +34,7 @@ use rhizome_node::peers::handshakes::Handshakes;
 use rhizome_node::peers::session::{self, FRAMES_AT_ONCE, OUTBOX_MAX};
 use rhizome_node::peers::{addresses, last_seen, presence};
 use rhizome_replica::Message;
+use rhizome_signup::ACCOUNT_PREFIX;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -129,6 +132,12 @@ async fn receive(
         greeted.run(from, conversation).await.ok_or(CROWDED)?;
         return Err(None);
     }
+    #[cfg(feature = "hosting")]
+    if name.starts_with(ACCOUNT_PREFIX) {
+        let conversation = account::converse(node, &name, from, socket, channel);
+        let _ = greeted.run(from, timeout(account::TIMEOUT, conversation)).await.ok_or(CROWDED)?;
+        return Err(None);
+    }
     let home = node.by_name(&name).ok_or(None)?;
     if limits::refuses(node, &home) {
         return Err(Some(limits::OUT_OF_MEMORY));
@@ -143,6 +152,10 @@ async fn greet(node: &Node, called: Called, socket: &mut Socket) -> Option<(Stri
         // Any page may call so, and would know this computer again by a key that stays. A newcomer
         // expects none: the code proves who answers.
         LINK_NAME => SigningKeys::from_secret(clock::random()),
+        // Only a host's transport key is public.
+        name if name.starts_with(ACCOUNT_PREFIX) && node.options().host => {
+            SigningKeys::from_secret(*node.transport().secret())
+        }
         name => {
             node.by_name(name.strip_prefix(SPACE_PREFIX).unwrap_or(name))?
                 .keys()

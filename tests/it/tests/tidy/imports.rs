@@ -51,6 +51,7 @@ pub const TABLE: &[Row] = &[
     ),
     pure("trunk/import", &[]),
     pure("trunk/api", &["trunk/schema"]),
+    pure("trunk/signup", &["root/block", "root/identity", "root/channel", "trunk/api"]),
     pure(
         "trunk/request",
         &[
@@ -153,6 +154,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/enroll",
         &[
+            "trunk/signup",
             "root/block",
             "root/identity",
             "root/log",
@@ -194,6 +196,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/host",
         &[
+            "trunk/signup",
             "root/block",
             "root/identity",
             "root/channel",
@@ -286,6 +289,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/http",
         &[
+            "trunk/signup",
             "root/identity",
             "root/net",
             "root/channel",

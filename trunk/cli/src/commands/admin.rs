@@ -3,6 +3,7 @@
 mod backup;
 mod domain;
 mod operations;
+mod signup;
 mod storage;
 
 use crate::config::PodConfig;
@@ -26,6 +27,7 @@ pub(crate) const EXAMPLES: &str = "Examples:
   rhizome admin open
   rhizome admin invite create --for Ana --quota 5GiB
   rhizome admin invite create --count 20 --days 30 --quota 5GiB
+  rhizome admin signup create --quota 100MiB --count 5000 --per-hour 60
   rhizome admin tenant list
   rhizome admin tenant quota Ana 10GiB
   rhizome admin usage > usage.csv
@@ -38,6 +40,9 @@ pub(crate) enum AdminCommand {
     /// Manage invitations to store encrypted copies on this host.
     #[command(subcommand, arg_required_else_help = true)]
     Invite(InviteCommand),
+    /// Manage public links with which browsers create accounts.
+    #[command(subcommand, arg_required_else_help = true)]
+    Signup(signup::SignupCommand),
     /// Manage domains and their certificates.
     #[command(subcommand, arg_required_else_help = true)]
     Domain(domain::DomainCommand),
@@ -179,6 +184,7 @@ impl AdminCommand {
             Self::Invite(InviteCommand::Create(_)) => InviteCreate::NAME,
             Self::Invite(InviteCommand::List) => InviteList::NAME,
             Self::Invite(InviteCommand::Revoke(_)) => InviteRevoke::NAME,
+            Self::Signup(command) => command.method(),
             Self::Domain(command) => command.method(),
             Self::Tenant(TenantCommand::List { .. }) => TenantList::NAME,
             Self::Mirror(command) => command.method(),
@@ -201,6 +207,7 @@ pub(super) async fn perform(command: AdminCommand, context: &Context) -> Result<
     }
     match command {
         AdminCommand::Invite(command) => invite(command, context).await?,
+        AdminCommand::Signup(command) => signup::perform(command, context).await?,
         AdminCommand::Domain(command) => domain::perform(command, context).await?,
         AdminCommand::Mirror(command) => super::mirror::administer(command, context).await?,
         AdminCommand::Site(command) => command.perform(context).await?,

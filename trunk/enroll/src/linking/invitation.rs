@@ -1,6 +1,6 @@
 //! The addresses and links that are shown with a linking code.
 
-use super::relay::WebAccess;
+use super::relay::{WebAccess, web_access};
 use rhizome_api::Secret;
 use rhizome_api::device::PhoneLink;
 use rhizome_channel::is_websocket;
@@ -35,7 +35,7 @@ impl Offer {
         let qr_text = Invitation::new(addresses.clone(), *code)
             .map_or_else(|_| code.to_string(), |invitation| invitation.to_string());
         // This pod comes first: its own app and `console_url` need no trust in a host.
-        let mut web = vec![WebAccess::of(node)];
+        let mut web = vec![web_access(node, node.browser_addresses())];
         web.extend(hosts.into_iter().map(|(_, access)| access));
         let phone =
             phone_link(code, &web, relays.iter().chain(&addresses).find(|at| !is_websocket(at)));

@@ -8,6 +8,7 @@ use rhizome_net::{FrameReceiver, FrameSender, Link};
 use rhizome_node::Node;
 use rhizome_node::peers::handshakes::Handshakes;
 use rhizome_node::storage::{Forwarded, NODE_STREAM};
+use rhizome_signup::ACCOUNT_PREFIX;
 use std::net::IpAddr;
 use std::pin::Pin;
 use std::task::{Context, Poll};
@@ -48,6 +49,7 @@ pub(super) async fn owner(
     name: &str,
     from: IpAddr,
 ) -> Result<Option<Link>, &'static str> {
+    let name = name.strip_prefix(ACCOUNT_PREFIX).unwrap_or(name);
     let tenant = node.by_name(name.strip_prefix(SPACE_PREFIX).unwrap_or(name));
     let Some((storage, tenant)) = node.storage().zip(tenant) else { return Ok(None) };
     let owner = storage.forward(node, &tenant, (from, 0).into(), Forwarded::Browser).await;

@@ -59,6 +59,15 @@ impl Node {
         let _ = self.inner.browsers.set(address);
     }
 
+    /// The phone app's URL: the configured one, or this pod's own at a `wss://` address.
+    #[must_use]
+    pub fn phone_app_url(&self, websocket: Option<&str>) -> Option<String> {
+        self.settings().console_url.clone().or_else(|| {
+            self.settings().installed_app()?;
+            Some(format!("https://{}/app/", websocket?.strip_prefix("wss://")?.split('/').next()?))
+        })
+    }
+
     /// All of these: devices tell each other, and each dials what it can.
     pub fn told_addresses(&self) -> Vec<String> {
         [self.addresses(), self.browser_addresses()].concat()

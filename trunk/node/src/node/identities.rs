@@ -12,7 +12,7 @@ use rhizome_api::ApiError;
 use rhizome_channel::server_name;
 use rhizome_home::clock;
 use rhizome_home::{HomeError, IdentityHome, IdentityMeta};
-use rhizome_identity::{DeviceKeys, DeviceKind, IdentityId, KeyFile, RecoveryKit};
+use rhizome_identity::{DeviceKeys, DeviceKind, IdentityId, KeyFile, RecoveryKit, SigningPublic};
 use rhizome_replica::{Founding, found};
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
@@ -36,8 +36,9 @@ impl Node {
     /// Makes an identity of the folder known. One of this device is opened; a hosted one waits
     /// until somebody connects, so that idle tenants cost nothing.
     pub fn admit(&self, home: &IdentityHome) -> Result<(), PodError> {
-        let identity = home.genesis()?.identity_id();
-        let name = server_name(&identity);
+        let genesis = home.genesis()?;
+        let name = server_name(&genesis.identity_id());
+        self.inner.ring.index_kit(&genesis);
         self.inner.ring.add(&name, &home.keys()?.device.signing);
         let mut names = self.inner.names.write().unwrap_or_else(PoisonError::into_inner);
         names.insert(name, home.clone());
@@ -224,6 +225,19 @@ impl Node {
     pub fn by_name(&self, name: &str) -> Option<IdentityHome> {
         let names = self.inner.names.read().unwrap_or_else(PoisonError::into_inner);
         names.get(name).cloned()
+    }
+
+    /// The served identity with a kit's public keys. Reads no files.
+    #[must_use]
+    pub fn by_kit(
+        &self,
+        recovery: SigningPublic,
+        root: Option<SigningPublic>,
+    ) -> Option<IdentityId> {
+        self.inner.ring.by_kit(recovery).into_iter().find_map(|(identity, founder)| {
+            self.by_name(&server_name(&identity))?;
+            root.is_none_or(|root| root == founder).then_some(identity)
+        })
     }
 
     pub(super) fn opened(&self) -> MutexGuard<'_, BTreeMap<IdentityId, Arc<Identity>>> {

@@ -2,7 +2,7 @@
 
 use rhizome_channel::server_name;
 use rhizome_home::{Home, HomeError, IdentityHome};
-use rhizome_identity::SigningKeys;
+use rhizome_identity::{Genesis, IdentityId, SigningKeys, SigningPublic};
 use rhizome_net::KeyRing;
 use std::collections::BTreeMap;
 use std::sync::{PoisonError, RwLock};
@@ -11,6 +11,8 @@ use std::sync::{PoisonError, RwLock};
 #[derive(Default)]
 pub(super) struct Ring {
     seeds: RwLock<BTreeMap<String, [u8; 32]>>,
+    /// Every identity served since the start, with its root key, by its recovery key.
+    kits: RwLock<BTreeMap<SigningPublic, BTreeMap<IdentityId, SigningPublic>>>,
 }
 
 /// The identities of a folder.
@@ -28,6 +30,19 @@ impl Ring {
     pub(super) fn add(&self, name: &str, keys: &SigningKeys) {
         let mut seeds = self.seeds.write().unwrap_or_else(PoisonError::into_inner);
         seeds.insert(name.to_owned(), *keys.secret());
+    }
+
+    pub(super) fn index_kit(&self, genesis: &Genesis) {
+        if !genesis.is_space() {
+            let mut kits = self.kits.write().unwrap_or_else(PoisonError::into_inner);
+            let identities = kits.entry(genesis.recovery_sign()).or_default();
+            identities.insert(genesis.identity_id(), genesis.root());
+        }
+    }
+
+    pub(super) fn by_kit(&self, recovery: SigningPublic) -> BTreeMap<IdentityId, SigningPublic> {
+        let kits = self.kits.read().unwrap_or_else(PoisonError::into_inner);
+        kits.get(&recovery).cloned().unwrap_or_default()
     }
 
     /// Adds the keys of all identities of the folder. One that cannot be read keeps nobody else
@@ -50,7 +65,9 @@ impl Ring {
         one: &IdentityHome,
         names: &mut BTreeMap<String, IdentityHome>,
     ) -> Result<bool, HomeError> {
-        let name = server_name(&one.genesis()?.identity_id());
+        let genesis = one.genesis()?;
+        let name = server_name(&genesis.identity_id());
+        self.index_kit(&genesis);
         self.add(&name, &one.keys()?.device.signing);
         // Before the rest: its devices hear that it does not open, and not that it is gone.
         names.insert(name, one.clone());

@@ -46,6 +46,9 @@ async fn respond(node: &Node, tenant: &Identity, request: Request) -> Result<Res
     {
         return Ok(Response::Block(bytes.into()));
     }
+    if matches!(action, Action::Begin { .. }) {
+        rhizome_host::signup::require_invited(node, &tenant.home, "sites")?;
+    }
     let store = Store { node, name: &name };
     account::locked(node, &tenant.id(), || Change::open(store, tenant)?.perform(action))
 }

@@ -1,12 +1,11 @@
 //! The admitter's side of the linking relay.
 
-use super::{Filter, RELAY_STREAM, REQUEST_BYTES_MAX, RelayMessage, WebAccess, messages};
+use super::{Filter, RELAY_STREAM, REQUEST_BYTES_MAX, RelayMessage, WebAccess, messages, send};
 use crate::linking::{DeskInput, Dialer, Linking};
 use futures_util::stream::{BoxStream, SelectAll, StreamExt, poll_fn};
 use rhizome_identity::DeviceId;
 use rhizome_identity::link::Admitter;
 use rhizome_net::Link;
-use rhizome_node::peers::conversation::say;
 use rhizome_node::{Identity, Node};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -41,7 +40,7 @@ impl Registrations {
             let hosts = devices.filter(|(_, device)| device.is_live() && !device.holds_keys());
             hosts.map(|(id, _)| id).collect::<Vec<_>>()
         });
-        let (filter, mut pending) = (watch::Sender::new(filter_of(machine)), Vec::new());
+        let (filter, mut pending) = (watch::Sender::new(Filter::of(machine)), Vec::new());
         for host in hosts.await.unwrap_or_default() {
             let (ready, receiver) = oneshot::channel();
             pending.push((host, receiver));
@@ -54,7 +53,7 @@ impl Registrations {
 
     /// Call this before sending a response, so that the host can route the next request.
     pub(in crate::linking) fn update(&self, machine: &Admitter) {
-        let new = filter_of(machine);
+        let new = Filter::of(machine);
         if let Some(filter) = &self.filter {
             filter.send_if_modified(|old| std::mem::replace(old, new) != new);
         }
@@ -70,10 +69,6 @@ impl Registrations {
         }
         ready
     }
-}
-
-fn filter_of(machine: &Admitter) -> Filter {
-    Filter { rendezvous: machine.rendezvous(), session: machine.session().map(Into::into) }
 }
 
 /// The registration at one host.
@@ -118,15 +113,15 @@ impl Client {
             // The filter may have changed after its branch was polled.
             if self.filter.has_changed().unwrap_or(false) {
                 let listen = RelayMessage::Listen(*self.filter.borrow_and_update());
-                say(&mut sender, &listen).await.ok()?;
+                send(&mut sender, &listen).await.ok()?;
             }
-            say(&mut sender, &outgoing).await.ok()?;
+            send(&mut sender, &outgoing).await.ok()?;
         }
         // The last response tells the newcomer why linking ended.
         while let Some(response) = responses.next().await {
-            say(&mut sender, &response).await.ok()?;
+            send(&mut sender, &response).await.ok()?;
         }
-        say(&mut sender, &RelayMessage::Done).await.ok()?;
+        send(&mut sender, &RelayMessage::Done).await.ok()?;
         sender.finish().await.ok()
     }
 

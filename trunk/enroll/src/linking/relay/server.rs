@@ -1,15 +1,14 @@
 //! The host's side of the linking relay.
 
 use super::misses::Misses;
-use super::{Filter, REQUEST_BYTES_MAX, RelayMessage, WebAccess, messages};
+use super::{Filter, REQUEST_BYTES_MAX, RelayMessage, WebAccess, messages, send, web_access};
 use crate::linking::Dialer;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
 use rhizome_home::clock;
 use rhizome_identity::link::{Route, route};
 use rhizome_identity::{DeviceId, IdentityId};
-use rhizome_node::peers::conversation::say;
-use rhizome_node::{Node, PeerStream};
+use rhizome_node::{Identity, Node, PeerStream};
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::mpsc;
@@ -122,37 +121,69 @@ pub(crate) fn serve(node: Node, stream: PeerStream) -> BoxFuture<'static, ()> {
 
 async fn relay(node: &Node, stream: PeerStream) -> Option<()> {
     let PeerStream { identity, device, mut sender, receiver } = stream;
-    let (relay, owner) = (node.state::<Relay>(), (identity.id(), device));
-    let (mut messages, (requests, mut queue)) = (messages(receiver), mpsc::channel(REQUESTS_MAX));
-    let mut newcomers = BTreeMap::<u64, mpsc::WeakSender<Vec<u8>>>::new();
+    let mut listener = RelayListener::new(node, &identity, device);
+    let mut messages = messages(receiver);
     loop {
-        tokio::select! {
-            message = messages.next() => match message? {
-                RelayMessage::Listen(filter) => {
-                    relay.register(owner, filter, requests.clone());
-                    let access = WebAccess::at(node, node.addresses_for(&identity.home));
-                    say(&mut sender, &RelayMessage::Ready(access)).await.ok()?;
-                }
-                RelayMessage::Response { id, message } => {
-                    if let Some(newcomer) = newcomers.get(&id).and_then(mpsc::WeakSender::upgrade)
-                        && newcomer.max_capacity() - newcomer.capacity() < RESPONSES_MAX
-                    {
-                        let _ = newcomer.try_send(message.into_vec());
-                    }
-                }
-                RelayMessage::Done | RelayMessage::Ready(_) | RelayMessage::Request { .. } => break,
-            },
-            Some((dialer, message)) = queue.recv() => {
-                let id = newcomers.last_key_value().map_or(0, |(last, _)| last + 1);
-                newcomers.insert(id, dialer.answers.downgrade());
-                if newcomers.len() > REQUESTS_MAX {
-                    newcomers.pop_first();
-                }
-                let (address, message) = (dialer.address.to_string(), message.into());
-                say(&mut sender, &RelayMessage::Request { id, address, message }).await.ok()?;
-            }
+        let outgoing = tokio::select! {
+            message = messages.next() => listener.receive(message?),
+            request = listener.next_request() => request,
+        };
+        if let Some(message) = outgoing {
+            send(&mut sender, &message).await.ok()?;
         }
     }
-    relay.state().registrations.retain(|one| !one.requests.same_channel(&requests));
-    Some(())
+}
+
+/// The host's end of one admitter's relay stream, for any transport.
+pub struct RelayListener {
+    node: Node,
+    owner: (IdentityId, DeviceId),
+    access: WebAccess,
+    requests: Requests,
+    queue: mpsc::Receiver<(Dialer, Vec<u8>)>,
+    newcomers: BTreeMap<u64, mpsc::WeakSender<Vec<u8>>>,
+}
+
+impl RelayListener {
+    /// The caller must have checked that `device` belongs to `tenant`.
+    #[must_use]
+    pub fn new(node: &Node, tenant: &Identity, device: DeviceId) -> Self {
+        let (owner, (requests, queue)) = ((tenant.id(), device), mpsc::channel(REQUESTS_MAX));
+        let access = web_access(node, node.addresses_for(&tenant.home));
+        Self { node: node.clone(), owner, access, requests, queue, newcomers: BTreeMap::new() }
+    }
+
+    /// Handles a message of the admitter, and returns the reply if there is one.
+    pub fn receive(&mut self, message: RelayMessage) -> Option<RelayMessage> {
+        let relay = self.node.state::<Relay>();
+        match message {
+            RelayMessage::Listen(filter) => {
+                relay.register(self.owner, filter, self.requests.clone());
+                return Some(RelayMessage::Ready(self.access.clone()));
+            }
+            RelayMessage::Response { id, message } => {
+                let newcomer = self.newcomers.get(&id)?.upgrade()?;
+                if newcomer.max_capacity() - newcomer.capacity() < RESPONSES_MAX {
+                    let _ = newcomer.try_send(message.into_vec());
+                }
+            }
+            RelayMessage::Done | RelayMessage::Ready(_) | RelayMessage::Request { .. } => {
+                let mut state = relay.state();
+                state.registrations.retain(|one| !one.requests.same_channel(&self.requests));
+            }
+        }
+        None
+    }
+
+    /// The next message of a newcomer. Safe to use in `select!`.
+    pub async fn next_request(&mut self) -> Option<RelayMessage> {
+        let (dialer, message) = self.queue.recv().await?;
+        let id = self.newcomers.last_key_value().map_or(0, |(last, _)| last + 1);
+        self.newcomers.insert(id, dialer.answers.downgrade());
+        if self.newcomers.len() > REQUESTS_MAX {
+            self.newcomers.pop_first();
+        }
+        let (address, message) = (dialer.address.to_string(), message.into());
+        Some(RelayMessage::Request { id, address, message })
+    }
 }
