@@ -90,10 +90,6 @@ pub struct Site {
     /// When the signed record expires unless a device renews it, in Unix milliseconds.
     #[serde(default)]
     pub expires_ms: Option<u64>,
-    /// The TLS certificate of its origin. Only in lists and after publishing, and only if the host
-    /// obtains one for this site.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub certificate: Option<crate::domain::DomainCertificate>,
     /// The operator's reason for a takedown.
     #[serde(default)]
     pub reason: Option<String>,

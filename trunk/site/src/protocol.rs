@@ -92,7 +92,6 @@ impl Status {
             served_bytes: self.served_bytes,
             published_ms: current.map(|it| it.published_ms),
             expires_ms: current.map(|it| it.expires_ms),
-            certificate: None,
             reason: self.reason,
         }
     }
