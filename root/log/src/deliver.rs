@@ -1,6 +1,6 @@
 //! What the replica tells the layer above: events it opened, and when they take effect.
 
-use crate::{Clock, EventId, Knowledge, LogId, Position};
+use crate::{Clock, EventId, Knowledge, LogId, Position, Roster};
 use rhizome_block::Cid;
 use std::sync::Arc;
 
@@ -56,4 +56,6 @@ pub enum Delivery {
         /// Its place in the log.
         seq: u64,
     },
+    /// The signers of all later and all pending events. Only a space with write rules has this.
+    Roster(Roster),
 }

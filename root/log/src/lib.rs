@@ -13,6 +13,7 @@ mod ids;
 mod index;
 mod packs;
 mod parts;
+mod roster;
 mod run;
 mod session;
 
@@ -30,6 +31,7 @@ pub use index::{
 pub use packs::{PackError, PackWriter};
 pub use parts::{BodyPart, PART_BYTES_MAX};
 pub use rhizome_identity::ChainPosition;
+pub use roster::{Roster, Signer};
 pub use run::{
     Head, RUN_BYTES_MAX, RUN_EVENTS_MAX, RUN_VERSION, Run, RunError, RunKind, RunSignature, Stretch,
 };

@@ -8,6 +8,7 @@
 //! - `read`: reading stored events and entries, and packing them for a peer
 //! - `decrypt`: decrypting durable events in causal order
 //! - `apply`: proposing events for the order, and delivering those that take effect
+//! - `rosters`: the members and roles that write rules see
 //! - `knowledge`: what an author had seen at each event
 //! - `clock_skew`: authors whose clocks are ahead
 //! - `quarantine`: which events of removed devices count, and which are quarantined
@@ -24,6 +25,7 @@ pub(crate) mod knowledge;
 pub(crate) mod large_write;
 pub(crate) mod quarantine;
 pub(crate) mod read;
+mod rosters;
 pub(crate) mod write;
 
 use crate::batch::Staged;
@@ -82,6 +84,7 @@ pub(crate) struct Logs {
     unsigned: BTreeMap<LogId, usize>,
     /// Events that this batch has decrypted and not delivered yet.
     fresh: Vec<OpenEvent>,
+    rosters: rosters::Rosters,
     /// The current batch's events, so that they are sent without a disk read. Empty between
     /// batches, so that an idle replica keeps none.
     recent: BTreeMap<(LogId, u64), Event>,
@@ -114,6 +117,7 @@ impl Logs {
             dirty: BTreeSet::new(),
             unsigned: BTreeMap::new(),
             fresh: Vec::new(),
+            rosters: rosters::Rosters::default(),
             recent: BTreeMap::new(),
             vouched: BTreeMap::new(),
             vouched_at: None,

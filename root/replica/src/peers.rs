@@ -10,6 +10,7 @@
 //! - `log_sources`: which peer sends which log, so that each event arrives once
 //! - `offers`: which pin sets a peer is offered, and when
 //! - `older_peers`: a flat manifest for a peer that cannot read trees
+//! - `outdated`: devices that cannot enforce write rules
 //! - `reach`: which devices are reachable through which peer
 //! - `support`: which optional formats each device can read
 //! - `verified_run`: runs that the driver verified on another thread
@@ -19,6 +20,7 @@ pub(crate) mod log_sources;
 pub(crate) mod message;
 pub(crate) mod offers;
 pub(crate) mod older_peers;
+mod outdated;
 pub(crate) mod reach;
 pub(crate) mod support;
 pub(crate) mod verified_run;

@@ -86,7 +86,7 @@ impl Deliveries {
         let effective = match delivery {
             Delivery::Effective { event, .. } => (event.log, event.seq),
             Delivery::PendingTookEffect { log, seq, .. } => (*log, *seq),
-            Delivery::Pending(_) | Delivery::Retracted { .. } => return,
+            Delivery::Pending(_) | Delivery::Retracted { .. } | Delivery::Roster(_) => return,
         };
         self.count += 1;
         self.trace.update(&self.count.to_be_bytes());

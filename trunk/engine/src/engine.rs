@@ -330,6 +330,7 @@ impl Engine {
             refolded += events;
             changed.extend(changes.into_iter().map(|change| (Arc::clone(app), change)));
         }
+        rhizome_doc::save_roster(overlay, deliveries);
         if !deliveries.is_empty() {
             self.refolded = refolded.max(self.refolded / 2);
         }
@@ -386,7 +387,9 @@ fn apps_in(deliveries: &[Delivery]) -> BTreeSet<Arc<str>> {
         Delivery::Pending(event) | Delivery::Effective { event, .. } => {
             Some(Arc::clone(&event.app))
         }
-        Delivery::PendingTookEffect { .. } | Delivery::Retracted { .. } => None,
+        Delivery::PendingTookEffect { .. } | Delivery::Retracted { .. } | Delivery::Roster(_) => {
+            None
+        }
     };
     deliveries.iter().filter_map(app).gather()
 }

@@ -61,7 +61,7 @@ pub(crate) fn send_base(
     if !keys.can_read() || peers.get(&device).is_none_or(|peer| peer.base_sent) {
         return Ok(());
     }
-    if peers.is_base_deferred(&device) {
+    if peers.is_base_deferred(&device) || peers.is_outdated(members, &device) {
         return Ok(());
     }
     let Some(base) = stored_base(io.access)? else { return Ok(()) };

@@ -164,6 +164,9 @@ pub enum CommandError {
          and has synced; split it into smaller batches"
     )]
     OldFold,
+    /// The device would stop the space, because it does not support write rules.
+    #[error("the cloud peer or device needs an update to confirm changes under write rules")]
+    OutdatedVoter,
     /// The event could not be made.
     #[error("write is too large for one event")]
     Event {

@@ -6,8 +6,14 @@ use rhizome_identity::{
 };
 use rhizome_seal::{EpochSecret, Secret};
 
-/// The newest version of the merge rules that this build knows.
+/// The fold version of new spaces, to which identities switch automatically.
 pub const FOLD_VERSION: u32 = 2;
+
+/// The fold version with write rules. A space switches to it when an owner first sets some.
+pub(crate) const FOLD_VERSION_RULES: u32 = 3;
+
+/// The newest fold version that this build supports.
+pub const FOLD_VERSION_MAX: u32 = FOLD_VERSION_RULES;
 
 /// The version in a new genesis. An identity switches as soon as the rules make a difference
 /// ([`super::fold_upgrade`]); until then, any release can join or host it.

@@ -10,7 +10,9 @@
 use crate::batch::Staged;
 use crate::peers::in_messages;
 use crate::rows::{self, EntryRow, space};
-use crate::{Access, Batch, Effect, FOLD_VERSION, Membership, Message, Order, ReplicaKeys, Result};
+use crate::{
+    Access, Batch, Effect, FOLD_VERSION_MAX, Membership, Message, Order, ReplicaKeys, Result,
+};
 use rhizome_block::{Block, Cid, Codec};
 use rhizome_cluster::EntryBody;
 use rhizome_identity::{ControlRecord, DeviceId, RecordError};
@@ -150,7 +152,7 @@ impl Membership {
 
     /// Whether the identity uses newer merge rules than this version.
     pub(crate) fn folds_otherwise(&self) -> bool {
-        self.control.committed_state().fold() > FOLD_VERSION
+        self.control.committed_state().fold() > FOLD_VERSION_MAX
     }
 }
 

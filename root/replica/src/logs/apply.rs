@@ -71,6 +71,7 @@ impl Logs {
         if !keys.can_read() {
             return Ok(true);
         }
+        self.rosters.note(members, ready.len());
         let (at, mut void) = (Position::from(order.applied()), Vec::new());
         // Events of a given-up device wait for sequenced dependencies until nothing else advances.
         let mut is_last_resort = false;
@@ -114,8 +115,11 @@ impl Logs {
         let mut deliveries = Vec::new();
         if keys.can_read() {
             self.align(keys, members, access, &mut deliveries)?;
+            self.rosters.note(members, ready.len());
         }
+        let retracted = deliveries.len();
         deliveries.extend(merge(std::mem::take(&mut self.fresh), ready));
+        self.rosters.insert_into(&mut deliveries, retracted);
         Ok(deliveries)
     }
 

@@ -42,6 +42,8 @@ pub enum Feature {
     Fold2,
     /// File sets that expire and are fetched on demand, and releases in spaces.
     FileSets,
+    /// Fold version 3: write rules in spaces.
+    WriteRules,
     /// Checkpoints created by admin browsers.
     AdminBrowsers,
 }
@@ -51,7 +53,7 @@ impl Feature {
     const fn level(self) -> u32 {
         match self {
             Self::ManifestTree | Self::Release | Self::Fold2 => 1,
-            Self::FileSets | Self::AdminBrowsers => 2,
+            Self::FileSets | Self::WriteRules | Self::AdminBrowsers => 2,
         }
     }
 }

@@ -250,7 +250,7 @@ impl Replica {
         };
         let is_served =
             !self.members.is_keyless(&device) && self.peers.supports(&device, Feature::Release);
-        if self.keys.can_read() || !is_served {
+        if self.keys.can_read() || !is_served || self.peers.is_outdated(&self.members, &device) {
             return Ok(());
         }
         let (is_browser, is_stranded) = (

@@ -1,5 +1,6 @@
 //! Commands, control records from peers, and queries about the membership.
 
+use crate::control::genesis::FOLD_VERSION_RULES;
 use crate::control::newer_version::ParsedRecord;
 use crate::control::rivals::LOSING_RECORDS_OF_ONE_MAX;
 use crate::order::intermittent::intermittent;
@@ -247,6 +248,18 @@ impl Replica {
     #[must_use]
     pub fn uses_newest_fold(&self) -> bool {
         self.members.committed_state().fold() >= FOLD_VERSION
+    }
+
+    /// Whether this is a space whose switch to write rules is committed.
+    #[must_use]
+    pub fn has_write_rules(&self) -> bool {
+        self.members.has_write_rules()
+    }
+
+    /// Whether `device` is known to support this space's fold version, as its voter must.
+    #[must_use]
+    pub fn follows_space_fold(&self, device: &DeviceId) -> bool {
+        self.members.follows_space_fold(&self.peers, device)
     }
 
     /// The connected devices that are not known to support the identity's merge rules. An older
@@ -546,6 +559,18 @@ impl Replica {
                 member,
                 members.member_heads(logs, forks, member),
             )?,
+            SpaceCommand::EnableWriteRules if state.fold() >= FOLD_VERSION_RULES => {
+                return Ok(None);
+            }
+            SpaceCommand::EnableWriteRules => {
+                if !state.voters().iter().all(|voter| self.supports(voter, Feature::WriteRules)) {
+                    return Err(CommandError::OutdatedVoter);
+                }
+                return Ok(Some(ControlBody::SetPolicy(Policy { fold: Some(FOLD_VERSION_RULES) })));
+            }
+            SpaceCommand::SetVoter { device } if !self.follows_space_fold(&device) => {
+                return Err(CommandError::OutdatedVoter);
+            }
             SpaceCommand::SetVoter { device } => {
                 return Ok(members.handover(order, device));
             }

@@ -240,13 +240,23 @@ impl Replica {
                         .extend(parts.map(|heads| Effect::Send(device, Message::Heads { heads })));
                 }
                 SessionEffect::Ship { log, after } => {
-                    let (to, bytes) = match logs.pack_shipment(forks, io.access, &log, after)? {
+                    let until = peers.shipping_limit(members, io.access, &device, &log)?;
+                    let run = match after < until {
+                        true => logs.pack_shipment(forks, io.access, &log, (after, until))?,
+                        false => None,
+                    };
+                    let (to, bytes) = match run {
                         Some(run) => {
                             let shipped = (run.signature.head.seq, run.bytes());
                             if !planted(Bug::OutboxDrops) || io.effects.len() < 4 {
                                 io.send(device, Message::Run { run });
                             }
                             shipped
+                        }
+                        // The peer is outdated, so the log waits for its support statement.
+                        None if until < u64::MAX => {
+                            todo.extend(peers.step_session(device, SessionInput::Refused(log)));
+                            continue;
                         }
                         // The events are pruned, so the peer needs the checkpoint.
                         None => {
@@ -431,7 +441,9 @@ impl Replica {
             peek_kind(bytes) == Some("support") && peek_version(bytes) == Some(VERSION.into())
         });
         for bytes in statements.into_iter().take(STATEMENTS_MAX) {
-            match decode::<Statement>(&bytes) {
+            let statement = decode::<Statement>(&bytes);
+            let is_own = statement.as_ref().is_ok_and(|it| it.author == from);
+            match statement {
                 Ok(statement) if !self.peers.wants_statement(&self.members, &statement) => {}
                 Ok(statement) if statement.is_authentic() => {
                     self.store_statement(io, from, statement)?;
@@ -440,6 +452,9 @@ impl Replica {
                     io.close(from, CloseReason::Misbehaved);
                     return Ok(Vec::new());
                 }
+            }
+            if is_own {
+                self.peers.close_outdated_browser(&self.members, io, from);
             }
         }
         Ok(others)
@@ -461,6 +476,12 @@ impl Replica {
     fn support_learned(&mut self, io: &mut Io, device: DeviceId) -> Result<()> {
         self.peers.send_support(&self.keys, &self.members, device, io.effects);
         self.releases.announce_releases(&self.members, &self.peers, device, io.effects);
+        if self.members.has_write_rules() {
+            self.peers.ship_order(&self.keys, &self.members, &self.order, io, device)?;
+            let ours = self.logs.durable_heads(&self.batch);
+            self.session_step(io, device, SessionInput::OursMoved(ours))?;
+            self.send_base_to_browser(io, device)?;
+        }
         self.offer_checkpoint(io, device)?;
         self.peers.offer(&self.members, &self.releases, io, device, &pins_held(io.access)?)
     }

@@ -240,6 +240,7 @@ impl Replica {
                 let Self { keys, members, .. } = self;
                 Some(ControlBody::Space(members.member_removal(keys, tick, member, last)?))
             }
+            ControlBody::SetPolicy(_) => self.space_body(tick, SpaceCommand::EnableWriteRules)?,
             ControlBody::AddDevice(add) => self.members.reissued_enrollment(&self.keys, tick, &add),
             ControlBody::RevokeDevice(revoke) => {
                 let removal = Removal { device: revoke.device, last: revoke.last };

@@ -1,7 +1,7 @@
 //! Control records that this version of the program does not know.
 
 use super::world::World;
-use crate::{CommandError, Effect, FOLD_VERSION, Input, Message};
+use crate::{CommandError, Effect, FOLD_VERSION_MAX, Input, Message};
 use rhizome_block::{Cid, Codec};
 use rhizome_cluster::EntryBody;
 use rhizome_identity::DeviceKind::{CloudPeer, Laptop, Phone};
@@ -115,7 +115,7 @@ fn rules_of_a_later_version_end_folding_and_nothing_else() {
     world.write(0, "notes", b"before");
     world.settle();
     assert!(!world.is_outdated(0));
-    let fold = Some(FOLD_VERSION + 1);
+    let fold = Some(FOLD_VERSION_MAX + 1);
     let record: ControlRecord = world.signed(0, None, ControlBody::SetPolicy(Policy { fold }));
     world.command(0, crate::Command::Take(Box::new(record)));
     world.settle();

@@ -668,9 +668,8 @@ impl World {
                     found.extend(pending.remove(&(*log, *seq)));
                 }
                 Delivery::Effective { event, .. } => found.push(event.body.clone()),
-                Delivery::Retracted { log, seq } => {
-                    pending.remove(&(*log, *seq));
-                }
+                Delivery::Retracted { log, seq } => drop(pending.remove(&(*log, *seq))),
+                Delivery::Roster(_) => {}
             }
         }
         let bodies: Vec<Vec<u8>> = if effective { found } else { pending.into_values().collect() };

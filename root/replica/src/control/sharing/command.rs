@@ -46,6 +46,8 @@ pub enum SpaceCommand {
         /// A host or an owner's device.
         device: DeviceId,
     },
+    /// Switches to the fold version with write rules. Older builds stop there.
+    EnableWriteRules,
 }
 
 impl CommandError {
@@ -104,6 +106,7 @@ impl Membership {
         let host = present
             .iter()
             .copied()
+            .filter(|id| self.follows_space_fold(peers, id))
             .find(|id| is_usable_host(id) && !peers.is_left_behind(self, id));
         self.handover(order, host.or(full.contains(voter).then(|| self.device()))?)
     }

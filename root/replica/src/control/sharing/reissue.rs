@@ -3,6 +3,7 @@
 //! An owner's device reissues its own records at once. The device on duty also reissues requests
 //! and other owners' records, because their authors may be offline or gone.
 
+use crate::control::genesis::FOLD_VERSION_RULES;
 use crate::control::lost_removal::removed_by;
 use crate::control::reissue::lost_epoch;
 use crate::control::sharing::placeholder;
@@ -60,6 +61,9 @@ pub(crate) fn may_reissue(state: &ControlState, record: &ControlRecord, device: 
         }
         ControlBody::Space(SpaceChange::Remove { member, .. }) => {
             state.outranks(device, member) && space.member(member).is_none_or(|it| !it.removed)
+        }
+        ControlBody::SetPolicy(policy) => {
+            policy.fold == Some(FOLD_VERSION_RULES) && state.fold() < FOLD_VERSION_RULES
         }
         ControlBody::AddDevice(add) => state.device(&add.certificate.device()).is_none(),
         _ => {
