@@ -57,6 +57,9 @@ impl Contribution {
         path: &DocPath,
         view: &Record,
     ) -> Result<(), DocumentError> {
+        if path.is_write_rules() {
+            return Ok(());
+        }
         let new = Self::of(view);
         let exists = new.fields.is_some();
         if self.fields.is_some() != exists {

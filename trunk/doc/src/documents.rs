@@ -37,6 +37,7 @@ use crate::rules::Rules;
 use crate::scope::Scope;
 use crate::stamp::{Knows, Stamp, Writer};
 use crate::transaction::writer_of;
+use crate::write_rules::gate::{Gate, Permissions};
 use rhizome_block::planted::{Bug, planted};
 use rhizome_identity::DeviceId;
 use rhizome_log::{
@@ -158,7 +159,11 @@ impl Documents {
         overlay: &mut Overlay<'_>,
         deliveries: &[Delivery],
     ) -> Result<(Vec<Change>, usize), DocumentError> {
+        if deliveries.is_empty() {
+            return Ok((Vec::new(), 0));
+        }
         let mut work = Work::new(&self.keys, overlay);
+        work.gate = Gate::load(work.overlay, &self.keys)?;
         let mut one_by_one = 0;
         let mut rest = deliveries;
         while let Some((delivery, later)) = rest.split_first() {
@@ -178,6 +183,7 @@ impl Documents {
                 }
                 Delivery::PendingTookEffect { log, seq, at } => work.settle(log, *seq, *at)?,
                 Delivery::Retracted { log, seq } => work.retract(log, *seq)?,
+                Delivery::Roster(roster) => work.change_roster(roster)?,
                 Delivery::Pending(_) | Delivery::Effective { .. } => {}
             }
         }
@@ -207,7 +213,7 @@ impl Documents {
             };
             records.insert(path, record);
         }
-        Self::preview(&mut records, batch, 0)?;
+        Self::preview_as(&mut records, batch, 0, Gate::load(overlay, &self.keys)?.own())?;
         records.iter().try_for_each(|(path, record)| {
             let before = || load(overlay, &self.keys.view(path));
             limits::check(path, record, before)
@@ -217,11 +223,20 @@ impl Documents {
     /// Makes `records`, which must hold every document that a batch names, what they would be if it
     /// were written at `now_ms`, behind everything else. After a refusal they are as they were.
     pub fn preview(records: &mut Records, batch: &Batch, now_ms: u64) -> Result<(), Refusal> {
+        Self::preview_as(records, batch, now_ms, Permissions::default())
+    }
+
+    fn preview_as(
+        records: &mut Records,
+        batch: &Batch,
+        now_ms: u64,
+        permissions: Permissions<'_>,
+    ) -> Result<(), Refusal> {
         let log = LogId { author: DeviceId([0xff; 32]), tag: LogTag([0; 16]), incarnation: 0 };
         let stamp = Stamp { clock: Clock(u64::MAX), log, seq: u64::MAX };
         let hlc = Clock::at_ms(now_ms);
         let writer = Writer { stamp, knows: Knows::Everything, hlc, rules: Rules::V2 };
-        apply_batch(records, batch, writer)
+        apply_batch(records, batch, writer, permissions)
     }
 
     /// The document as seen here, pending changes included.
@@ -317,6 +332,9 @@ impl Documents {
             ControlFlow::Continue(())
         })?;
         for stamp in stamps {
+            if self.outcome(index, &stamp.log, stamp.seq)?.is_some_and(|it| it.is_denial()) {
+                continue;
+            }
             let bytes = index.get(&self.keys.event(keys::PENDING, &stamp.log, stamp.seq))?;
             let Some(bytes) = bytes else { return Ok(None) };
             let event = Stored::from_bytes(&bytes).map_err(damaged("pending event"))?;
@@ -398,6 +416,8 @@ pub(crate) struct Work<'a, 'b> {
     /// The pending event that was read last.
     looked_at: Option<(LogId, u64, Option<Stored>)>,
     horizons: Horizons,
+    /// The caller loads it before it folds any event.
+    pub(crate) gate: Gate,
     cache: write_back::Cache,
 }
 
@@ -411,6 +431,7 @@ impl<'a, 'b> Work<'a, 'b> {
             stale: Stale::new(),
             looked_at: None,
             horizons: Horizons::default(),
+            gate: Gate::default(),
             cache: write_back::Cache::default(),
         }
     }
@@ -495,7 +516,8 @@ impl<'a, 'b> Work<'a, 'b> {
             self.outdate(&stored);
             return Ok(());
         }
-        if let Err(refusal) = apply_batch(&mut records, &batch, stored.writer()) {
+        let permissions = self.gate.of(&stored.log.author);
+        if let Err(refusal) = apply_batch(&mut records, &batch, stored.writer(), permissions) {
             self.note(&stored, None, refusal.to_string(), OutcomeKind::Refused);
         }
         for (path, mut after) in records {
@@ -567,12 +589,13 @@ impl<'a, 'b> Work<'a, 'b> {
         at: Position,
     ) -> Result<bool, DocumentError> {
         let writer = writer_of(event, batch, records);
+        let permissions = self.gate.of(&event.log.author);
         if planted(Bug::EffectTwice) {
-            let _ = apply_batch(records, batch, writer);
+            let _ = apply_batch(records, batch, writer, permissions);
         }
         let terms = batch.terms.as_ref();
         let verdict = terms.map_or(Ok(Ok(())), |terms| self.verdict(terms, at))?;
-        let verdict = verdict.and_then(|()| apply_batch(records, batch, writer));
+        let verdict = verdict.and_then(|()| apply_batch(records, batch, writer, permissions));
         if let Err(refusal) = &verdict {
             let kind = terms.map_or(OutcomeKind::Refused, |_| OutcomeKind::Transaction);
             self.note(event, Some(at), refusal.to_string(), kind);
@@ -582,6 +605,9 @@ impl<'a, 'b> Work<'a, 'b> {
         for (path, _) in &event.docs {
             let record = records.get_mut(path).expect("the batch was applied to it");
             *record = std::mem::take(record).changed_by(event, at);
+            if path.is_write_rules() {
+                self.change_rules(record)?;
+            }
         }
         Ok(true)
     }

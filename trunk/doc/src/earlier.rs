@@ -5,6 +5,7 @@ use crate::fold::{Records, apply_batch};
 use crate::mutation::{Batch, BatchError};
 use crate::record::Record;
 use crate::transaction::writer_of;
+use crate::write_rules::gate::Permissions;
 use rhizome_block::Gather;
 use rhizome_log::OpenEvent;
 use rhizome_schema::DocPath;
@@ -24,7 +25,7 @@ impl Record {
             let stored = Stored::without_body(event, Vec::new());
             let writer = writer_of(&stored, &batch, &records);
             // What was refused changed nothing then, and does not now.
-            let _ = apply_batch(&mut records, &batch, writer);
+            let _ = apply_batch(&mut records, &batch, writer, Permissions::default());
         }
         Ok(records.remove(path).unwrap_or_default())
     }

@@ -289,7 +289,7 @@ impl Past {
 }
 
 fn take_change(reader: &mut Reader<'_>) -> Result<PastChange, BinaryError> {
-    let path = DocPath::parse(reader.text()?).map_err(|_| BinaryError { what: "path" })?;
+    let path = DocPath::parse_stored(reader.text()?).map_err(|_| BinaryError { what: "path" })?;
     let summary = Summary::from_byte(reader.byte()?)?;
     let before = match reader.byte()? {
         0 => None,

@@ -94,6 +94,7 @@ impl Replica {
     pub(crate) fn deliver(&self, deliveries: &[Delivery]) -> Vec<crate::Change> {
         let mut overlay = Overlay::new(&self.index);
         let changes = documents().deliver(&mut overlay, deliveries).unwrap();
+        crate::save_roster(&mut overlay, deliveries);
         let batch = overlay.into_batch();
         self.index.write(batch).unwrap();
         changes

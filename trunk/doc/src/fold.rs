@@ -29,6 +29,7 @@ use crate::record::{CONFLICTS_BYTES_MAX, CONFLICTS_MAX, Conflict, Record, Why};
 use crate::rules::Rules;
 use crate::shared::inserted_by;
 use crate::stamp::{Stamp, StampTree, Writer};
+use crate::write_rules::gate::{DENIED, Permissions};
 pub(crate) use ahead::{Ahead, GAP_MAX, Horizons};
 pub(crate) use edits::{LoneEdit, apply_edits, bytes_of, fitting};
 use merged::{Merging, empties, is_adrift};
@@ -98,6 +99,14 @@ pub enum Refusal {
         /// How many it may.
         max: usize,
     },
+    /// The space's write rules do not allow it.
+    #[error("{DENIED} the write to {path}: {reason}")]
+    Denied {
+        /// The document.
+        path: DocPath,
+        /// The requirement that is not met.
+        reason: String,
+    },
 }
 
 impl Refusal {
@@ -108,6 +117,7 @@ impl Refusal {
             Self::Missing { .. } => Code::NotFound,
             Self::Exists { .. } => Code::AlreadyExists,
             Self::Changed { .. } | Self::Late => Code::Aborted,
+            Self::Denied { .. } => Code::PermissionDenied,
             Self::Large { .. } => Code::ResourceExhausted,
             Self::Long { .. } | Self::Deep { .. } => Code::InvalidArgument,
         }
@@ -134,6 +144,7 @@ pub(crate) fn apply_batch(
     records: &mut Records,
     batch: &Batch,
     writer: Writer<'_>,
+    permissions: Permissions<'_>,
 ) -> Result<(), Refusal> {
     // Boxed, or a map of one would take the room of eleven.
     let mut backup: BTreeMap<&DocPath, Box<Record>> = BTreeMap::new();
@@ -141,7 +152,8 @@ pub(crate) fn apply_batch(
         let record = records.get_mut(&mutation.path).expect("callers load what a batch names");
         backup.entry(&mutation.path).or_insert_with(|| Box::new(record.clone()));
         let apply = if batch.terms.is_some() { apply_in_transaction } else { apply };
-        if let Err(refusal) = apply(record, mutation, writer) {
+        let apply = |record: &mut Record| apply(record, mutation, writer);
+        if let Err(refusal) = permissions.enforce(record, mutation, &apply) {
             for (path, before) in backup {
                 records.insert(path.clone(), *before);
             }

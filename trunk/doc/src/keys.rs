@@ -29,12 +29,15 @@ pub(crate) const COMMIT_ORDER: u8 = 0x20;
 /// Counters over the views.
 pub const COUNTERS: u8 = 0x22;
 
+/// The roster of a space with write rules: one row for all apps.
+pub(crate) const ROSTER: u8 = 0x24;
+
 /// The spaces that pruning leaves unchanged: documents, pending events, field indexes, counters.
 pub const STATE_SPACES: [u8; 7] =
     [VIEW, COMMITTED, PENDING, PENDING_OF, FIELD_INDEX, ENTRY, COUNTERS];
 
 /// Bytes of a stamp in a key.
-const STAMP_BYTES: usize = 68;
+pub(crate) const STAMP_BYTES: usize = 68;
 
 /// Builds the keys of one app.
 #[derive(Clone, Debug)]

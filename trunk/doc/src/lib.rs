@@ -14,6 +14,7 @@
 //!   `rewrite`, `compact`
 //! - Queries: `query` and its `condition`, `filter` and `scope`; `plan` and `run_query` answer it,
 //!   `aggregate` counts; `field_index`, its `index_maintenance` and `index_damage`; `listen`
+//! - Who may write in a space: `write_rules`
 //! - Ranked full-text search: [`search`]
 //! - What lies in the index: `keys`, `record` (a document), `event_rows`; `state` is the whole of
 //!   it, `change` is what readers see, `counters` replace scans
@@ -61,6 +62,7 @@ mod state;
 mod text;
 mod text_restart;
 mod transaction;
+mod write_rules;
 
 pub use aggregate::Aggregate;
 pub use change::{Change, Doc};
@@ -102,3 +104,5 @@ pub use shared::{
 pub use stamp::{Stamp, StampTree};
 pub use state::{IndexCheck, VisitCommitted};
 pub use text::{Mark, MarkEnd, Splice, Text};
+pub use write_rules::gate::save_roster;
+pub use write_rules::{PATTERNS_MAX, WriteRule, WriteRules};

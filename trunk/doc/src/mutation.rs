@@ -6,13 +6,14 @@
 mod wide;
 
 use crate::rules::Rules;
+use crate::write_rules::WriteRules;
 use rhizome_block::{CborError, SharedSort, Version, kind};
 use rhizome_log::{EVENT_BYTES_MAX, Position};
 use rhizome_schema::{
     Code, DocPath, FIELD_DEPTH_MAX, FieldPath, Fields, Number, PathError, Reserved, Value,
     ValueError,
 };
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 use std::sync::Arc;
 
 kind!(
@@ -68,7 +69,7 @@ pub struct Terms {
 #[serde(deny_unknown_fields)]
 pub struct Mutation {
     /// The document.
-    #[serde(rename = "p")]
+    #[serde(rename = "p", deserialize_with = "stored_path")]
     pub path: DocPath,
     /// Apply the batch only if the document exists, or only if it does not.
     #[serde(rename = "x", default, skip_serializing_if = "Option::is_none")]
@@ -161,6 +162,9 @@ pub enum BatchError {
     /// There is nothing to do.
     #[error("batch is empty")]
     Empty,
+    /// It writes the rules document in another form than the specified one.
+    #[error("write rules must be valid, and set by a transaction of their own")]
+    WriteRules,
     /// A transaction reads too many documents.
     #[error("transaction reads {reads} documents; the limit is {READS_MAX}")]
     Reads {
@@ -291,8 +295,16 @@ impl Batch {
         if reads > READS_MAX {
             return Err(BatchError::Reads { reads });
         }
+        if self.ops.iter().any(|it| it.path.is_write_rules()) && !WriteRules::is_valid_change(self)
+        {
+            return Err(BatchError::WriteRules);
+        }
         self.ops.iter().try_for_each(|mutation| mutation.check(reserved, ops_max))
     }
+}
+
+fn stored_path<'de, D: Deserializer<'de>>(deserializer: D) -> Result<DocPath, D::Error> {
+    DocPath::parse_stored(&String::deserialize(deserializer)?).map_err(serde::de::Error::custom)
 }
 
 fn body_allowed(body: &[u8]) -> Result<(), BatchError> {

@@ -13,6 +13,7 @@ use crate::keys;
 use crate::mutation::Batch;
 use crate::record::Record;
 use crate::stamp::Stamp;
+use crate::write_rules::gate::Gate;
 use rhizome_block::Gather;
 use rhizome_schema::DocPath;
 use rhizome_schema::binary::BinaryError;
@@ -105,10 +106,11 @@ impl Work<'_, '_> {
         let mut verdicts = Verdicts::new();
         let (mut rest, mut horizons) = (events.as_slice(), Horizons::default());
         while let Some((_, event, batch)) = rest.first() {
-            merge_ahead(&mut records, rest, &mut horizons);
-            let typed = typed(&mut records, rest);
+            merge_ahead(&self.gate, &mut records, rest, &mut horizons);
+            let typed = typed(&self.gate, &mut records, rest);
             if typed == 0 {
-                let verdict = apply_batch(&mut records, batch, event.writer());
+                let permissions = self.gate.of(&event.log.author);
+                let verdict = apply_batch(&mut records, batch, event.writer(), permissions);
                 verdicts.insert(event.stamp(), verdict);
             }
             let (done, later) = rest.split_at(typed.max(1));
@@ -155,37 +157,43 @@ impl Work<'_, '_> {
 }
 
 /// Merges the edits of the text that the first of `events` edits, where other writes lie between.
-fn merge_ahead(records: &mut Records, events: &[(Stamp, &Stored, Batch)], seen: &mut Horizons) {
+fn merge_ahead(
+    gate: &Gate,
+    records: &mut Records,
+    events: &[(Stamp, &Stored, Batch)],
+    seen: &mut Horizons,
+) {
     let first = events.first().and_then(|(_, _, batch)| LoneEdit::of(batch));
     let Some(first) = first.filter(|first| seen.is_beyond(first.path, events.len())) else {
         return;
     };
     let Some(record) = records.get_mut(first.path) else { return };
     let mut ahead = Ahead::of(first, record);
-    events.iter().all(|(_, event, batch)| ahead.take(batch, event.body.len()));
+    events.iter().all(|(_, event, batch)| {
+        gate.of(&event.log.author).may_merge(batch, first.path, record)
+            && ahead.take(batch, event.body.len())
+    });
     seen.note(first.path, events.len() - ahead.reach());
     ahead.merge(record);
 }
 
 /// Merges the edits of one text that `events` begin with. Returns how many; none, if there is no
 /// more than one or not all of them merge.
-fn typed(records: &mut Records, events: &[(Stamp, &Stored, Batch)]) -> usize {
+fn typed(gate: &Gate, records: &mut Records, events: &[(Stamp, &Stored, Batch)]) -> usize {
     let Some(first) = events.first().and_then(|(_, _, batch)| LoneEdit::of(batch)) else {
         return 0;
     };
+    let Some(record) = records.get_mut(first.path) else { return 0 };
     let mut edits = Vec::new();
     for (_, event, batch) in events {
-        match LoneEdit::of(batch).filter(|edit| edit.goes_on(&first)) {
+        let may_merge = gate.of(&event.log.author).may_merge(batch, first.path, record);
+        match LoneEdit::of(batch).filter(|edit| may_merge && edit.goes_on(&first)) {
             Some(edit) => edits.push((edit, event.writer())),
             None => break,
         }
     }
-    let record = records.get_mut(first.path);
-    if let Some(record) = &record {
-        edits.truncate(fitting(record, edits.iter().map(|(edit, _)| *edit)));
-    }
-    let record = record.filter(|_| edits.len() > 1);
-    let merged = record.is_some_and(|record| apply_edits(record, &edits));
+    edits.truncate(fitting(record, edits.iter().map(|(edit, _)| *edit)));
+    let merged = edits.len() > 1 && apply_edits(record, &edits);
     if merged { edits.len() } else { 0 }
 }
 

@@ -12,6 +12,7 @@ use crate::keys;
 use crate::record::{Record, VERSIONS_EARLIER};
 use crate::refused::REFUSED_KEY;
 use crate::scope::Scope;
+use crate::write_rules::gate::Gate;
 use rhizome_log::{Index, Overlay, prefix_end, scan_prefix};
 use rhizome_schema::DocPath;
 use rhizome_schema::binary::BinaryError;
@@ -191,6 +192,10 @@ impl Documents {
         }
         let (path, record) = checked_entry(path_key, bytes)?;
         let mut work = Work::new(&self.keys, overlay);
+        work.gate = Gate::load(work.overlay, &self.keys)?;
+        if path.is_write_rules() {
+            work.change_rules(&record)?;
+        }
         if work.view(&path)?.pending == 0 {
             work.store(&path, record, None)?;
         } else {

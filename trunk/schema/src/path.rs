@@ -19,6 +19,9 @@ pub const PATH_BYTES_MAX: usize = 6 << 10;
 /// Most names in a field path: what nests deeper could not be stored.
 pub const FIELD_DEPTH_MAX: usize = 20;
 
+/// The reserved document that holds an app's write rules in a space.
+const WRITE_RULES: &str = "__rules__/write";
+
 /// Why some text is not a path.
 #[derive(Clone, Debug, Eq, PartialEq, thiserror::Error)]
 #[non_exhaustive]
@@ -280,6 +283,27 @@ impl DocPath {
         }
     }
 
+    /// Like [`DocPath::parse`], but also accepts [`DocPath::write_rules`]. Not for requests.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the path is invalid.
+    pub fn parse_stored(path: &str) -> Result<Self, PathError> {
+        if path == WRITE_RULES { Ok(Self::write_rules()) } else { Self::parse(path) }
+    }
+
+    /// The reserved document that holds an app's write rules in a space.
+    #[must_use]
+    pub fn write_rules() -> Self {
+        Self(WRITE_RULES.into())
+    }
+
+    /// Whether this is [`DocPath::write_rules`].
+    #[must_use]
+    pub fn is_write_rules(&self) -> bool {
+        self.as_str() == WRITE_RULES
+    }
+
     /// The path as text.
     #[must_use]
     pub fn as_str(&self) -> &str {
@@ -345,7 +369,7 @@ impl DocPath {
         }
         key = &key[1..];
         path.push_str(&take_segment(&mut key)?);
-        if key.is_empty() { Self::parse(&path).ok() } else { None }
+        if key.is_empty() { Self::parse_stored(&path).ok() } else { None }
     }
 
     /// The document of `collection` whose [`DocPath::id_key`] this is.

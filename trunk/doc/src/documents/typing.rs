@@ -46,12 +46,13 @@ impl Work<'_, '_> {
             return Ok(Run::NONE);
         }
         let mut run: Vec<Typed> = Vec::new();
+        let mut target = None;
         for delivery in deliveries.iter().take_while(|other| same_kind(kind, other)) {
             let Some(next) = self.typed(app, delivery)? else { break };
             let first = run.first().and_then(|first| LoneEdit::of(&first.batch));
             let goes_on = LoneEdit::of(&next.batch)
                 .is_some_and(|edit| first.is_none_or(|first| first.goes_on(&edit)));
-            if !goes_on {
+            if !goes_on || !self.may_merge(&next, &mut target)? {
                 break;
             }
             run.push(next);
@@ -76,6 +77,24 @@ impl Work<'_, '_> {
         Ok(Run { len: run.len(), merged })
     }
 
+    /// Whether the write rules let an edit join a run. `target` caches the run's record.
+    fn may_merge(
+        &mut self,
+        edit: &Typed,
+        target: &mut Option<Record>,
+    ) -> Result<bool, DocumentError> {
+        if !self.gate.has_rules() {
+            return Ok(true);
+        }
+        let path = &edit.batch.ops[0].path;
+        if target.is_none() {
+            let view = self.view(path)?;
+            *target = Some(if edit.at.is_some() { self.committed(path)? } else { view });
+        }
+        let permissions = self.gate.of(&edit.event.log.author);
+        Ok(target.as_ref().is_some_and(|record| permissions.may_merge(&edit.batch, path, record)))
+    }
+
     /// Merges the edits of the text that `first` of the deliveries edits, where other writes lie
     /// between them: into the record that they will be folded into.
     fn merge_ahead(
@@ -95,7 +114,13 @@ impl Work<'_, '_> {
         let mut record = if is_pending { view.clone() } else { self.committed(path)? };
         let mut ahead = Ahead::of(first, &record);
         for delivery in deliveries.iter().take_while(|other| same_kind(&deliveries[0], other)) {
-            if !self.foresee(app, delivery)?.is_some_and(|(batch, bytes)| ahead.take(&batch, bytes))
+            let author = match delivery {
+                Delivery::Pending(event) | Delivery::Effective { event, .. } => &event.log.author,
+                Delivery::PendingTookEffect { log, .. } => &log.author,
+                _ => break,
+            };
+            let Some((batch, bytes)) = self.foresee(app, delivery)? else { break };
+            if !self.gate.of(author).may_merge(&batch, path, &record) || !ahead.take(&batch, bytes)
             {
                 break;
             }
@@ -134,7 +159,7 @@ impl Work<'_, '_> {
             Delivery::PendingTookEffect { log, seq, .. } => {
                 self.event(log, *seq)?.map_or_else(of_another_app, |event| read(&event.body))
             }
-            Delivery::Retracted { .. } => None,
+            Delivery::Retracted { .. } | Delivery::Roster(_) => None,
         })
     }
 
@@ -156,7 +181,7 @@ impl Work<'_, '_> {
                 let batch = self.body_of(&event)?;
                 return Ok(Some(Typed { event, batch, at: Some(*at) }));
             }
-            Delivery::Retracted { .. } => return Ok(None),
+            Delivery::Retracted { .. } | Delivery::Roster(_) => return Ok(None),
         };
         let key = self.keys.event(keys::PENDING, &event.log, event.seq);
         if *event.app != *app || !edits(&event.body) || self.overlay.get(&key)?.is_some() {

@@ -96,7 +96,7 @@ impl Work<'_, '_> {
         bytes: &[u8],
     ) -> Result<bool, DocumentError> {
         let key = self.keys.view(path);
-        if is_nothing(record) || self.overlay.get(&key)?.is_some() {
+        if is_nothing(record) || path.is_write_rules() || self.overlay.get(&key)?.is_some() {
             return Ok(false);
         }
         commit_order::set_listed(self.keys, self.overlay, path, false)?;
@@ -134,7 +134,7 @@ impl Work<'_, '_> {
             self.index(&path, shown.as_ref().map(|doc| &*doc.fields), view.value.as_deref())?;
             counted.replace(self.keys, self.overlay, &path, &view)?;
             let (before, after) = (shown, Doc::of(&path, &view));
-            if before != after {
+            if before != after && !path.is_write_rules() {
                 let is_compactable = view.shared.values().any(|stored| shared::is_loose(stored));
                 changes.push(Change { path, before, after, is_compactable });
             }

@@ -1,0 +1,1 @@
+//! Every operation by every role, delivered without the local check.
