@@ -99,6 +99,7 @@ pub use rhizome_api::space::{Invite, Member, Role, SpaceInfo, SpaceState};
 pub use rhizome_doc::{Aggregate, Direction, Kind, ListSplice, Mark, MarkEnd, Operator, Splice};
 pub use rhizome_log::EventId;
 pub use rhizome_schema::{Code, FieldPath, Timestamp, Value};
+pub use space::rules::{Allow, Rule, Rules};
 pub use space::{Space, Spaces};
 pub use stream::Stream;
 pub use text::Text;

@@ -2,6 +2,7 @@
 
 mod contacts;
 mod review;
+pub(crate) mod rules;
 
 use crate::{App, Database, Error, Files, Presence, Rhizome};
 use rhizome_api::data::LsRequest;

@@ -57,6 +57,9 @@ pub struct Standing {
     /// Whether the others go on from before the history that is left here: it must be linked again.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub overruled: bool,
+    /// Whether this version is too old to apply further changes.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub outdated: bool,
 }
 
 /// One device of an identity. Alone, it orders what it writes by itself.
@@ -186,6 +189,7 @@ impl Replica {
             alarms: self.alarms,
             damaged: self.has_given_up || self.store.met_damage() || self.lacks_changes(),
             overruled: replica.is_overruled(),
+            outdated: self.look(|replica, access| matches!(replica.is_outdated(access), Ok(true))),
         }
     }
 

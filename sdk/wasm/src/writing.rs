@@ -57,7 +57,7 @@ impl Replica {
     ///
     /// A document that is replaced or deleted unconditionally becomes exactly the validated value.
     /// The exception is a collaborative text or list: its history survives a replacement with the
-    /// same content and counts towards the size limit.
+    /// same content and counts towards the size limit. Write rules can deny any write.
     pub(crate) fn is_always_allowed(&self, documents: &Documents, batch: &Batch) -> bool {
         let replaces = |mutation: &Mutation| match &mutation.op {
             _ if mutation.exists.is_some() => false,
@@ -69,10 +69,12 @@ impl Replica {
             let record = documents.record(&self.index, &mutation.path);
             record.is_ok_and(|record| record.is_none_or(|record| record.shared.is_empty()))
         };
+        let has_rules = || !documents.write_rules(&self.index).is_ok_and(|it| it.is_empty());
         batch.terms.is_none()
             && batch.ops.iter().all(replaces)
             && batch.validate().is_ok()
             && batch.ops.iter().all(has_no_history)
+            && !(self.engine.replica().has_write_rules() && has_rules())
     }
 
     /// Checks what was made here.

@@ -25,7 +25,7 @@ use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
     list, log, peer, pin, pod, quarantine, recovery, snapshot, status, text,
 };
-use crate::{binding, contact, net, presence, proposal, space};
+use crate::{binding, contact, net, presence, proposal, rules, space};
 use crate::{files, folder, gateway, mirror};
 use crate::{search, site, social};
 
@@ -201,6 +201,12 @@ methods! {
         { apps: SpaceHandler, space: No, lens: No, console: Yes, audit: No };
     /// Renames a space for this member.
     SpaceRename = "space.rename": space::RenameRequest => space::SpaceInfo
+        { apps: SpaceHandler, space: No, lens: No, console: Yes, audit: No };
+    /// Reads the write rules of an app in a space.
+    SpaceRulesGet = "space.rules.get": rules::GetRulesRequest => rules::RulesAnswer
+        { apps: SpaceHandler, space: No, lens: No, console: Yes, audit: No };
+    /// Replaces the write rules of an app in a space, and waits until they are committed.
+    SpaceRulesSet = "space.rules.set": rules::SetRulesRequest => rules::RulesAnswer
         { apps: SpaceHandler, space: No, lens: No, console: Yes, audit: No };
     /// Moves a space to the identity's cloud peer.
     SpaceHost = "space.host": space::SpaceRequest => space::SpaceInfo

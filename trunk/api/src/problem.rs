@@ -114,6 +114,9 @@ problems! {
     SPACE_NOT_READY = "RZ-0502", Unavailable, Error, "The space is not available on this device.";
     CONTACT_KEY = "RZ-0503", FailedPrecondition, Conflict,
         "The handle's contact key differs from the pinned one.";
+    WRITE_DENIED = "RZ-0504", PermissionDenied, NotPermitted,
+        "The space's write rules deny the write.";
+    RULES_INVALID = "RZ-0505", InvalidArgument, Usage, "The write rules are invalid.";
     SCHEMA_UNKNOWN = "RZ-0601", FailedPrecondition, NotFound, "The schema is not installed.";
     SCHEMA_VIOLATION = "RZ-0602", InvalidArgument, Usage,
         "The request does not match its schema, or its lens cannot translate it.";

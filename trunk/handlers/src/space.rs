@@ -18,6 +18,7 @@ mod platform;
 mod proposal;
 mod reconcile;
 mod routing;
+mod rules;
 mod slot;
 mod sync;
 mod wait;

@@ -49,6 +49,7 @@ pub fn write(error: &WriteError) -> ApiError {
     let problem = match error.code() {
         ErrorCode::NotFound => Problem::NOT_FOUND,
         ErrorCode::AlreadyExists => Problem::EXISTS,
+        ErrorCode::PermissionDenied => Problem::WRITE_DENIED,
         ErrorCode::Aborted => Problem::ABORTED,
         ErrorCode::ResourceExhausted => Problem::TOO_LARGE,
         ErrorCode::InvalidArgument => Problem::INVALID,
@@ -104,7 +105,7 @@ pub fn command(error: &CommandError) -> ApiError {
         | CommandError::NoAdmin => Problem::NOT_PERMITTED,
         CommandError::NotAdmitted => Problem::NOT_ADMITTED,
         CommandError::OtherKit => Problem::KIT_OTHER,
-        CommandError::Outdated => Problem::PEER_VERSION,
+        CommandError::Outdated | CommandError::OutdatedVoter => Problem::PEER_VERSION,
         CommandError::Gaps => Problem::DAMAGED,
         CommandError::OldFold | CommandError::Event { .. } | CommandError::TooManyBlocks { .. } => {
             Problem::TOO_LARGE

@@ -31,6 +31,7 @@ mod text;
 mod verdict;
 pub mod walk;
 mod write;
+mod write_rules;
 
 pub use changes::changes;
 pub use conflict::{conflicts, id_of as conflict_id, reviving, settling};
@@ -54,3 +55,4 @@ pub use tell::{change_json, document_json, fields_json, operation_json, position
 pub use text::{TextEdit, mark, mark_json, read_text, splice, splice_json};
 pub use verdict::check_verdict_known;
 pub use write::{delete, mutation, set, update};
+pub use write_rules::{write_rules, write_rules_json};

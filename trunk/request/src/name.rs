@@ -36,7 +36,7 @@ const METADATA: [&str; 3] = ["rhizome.proposals", "rhizome.reducers", "rhizome.s
 /// Whether a document is such a note, metadata, or part of the keyring.
 #[must_use]
 pub fn is_note(app: &str, path: &DocPath) -> bool {
-    is_internal(app, path.segments().next().unwrap_or_default())
+    path.is_write_rules() || is_internal(app, path.segments().next().unwrap_or_default())
 }
 
 /// Whether [`is_note`] holds for the documents whose paths start with the segment `first`.

@@ -37,6 +37,9 @@ pub fn check_outcome(
 ) -> Result<(), OutcomeError> {
     match documents.outcome(index, &log, seq).map_err(OutcomeError::Unreadable)? {
         None => Ok(()),
+        Some(outcome) if outcome.is_denial() => {
+            Err(OutcomeError::Rejected(ApiError::new(Problem::WRITE_DENIED, outcome.reason)))
+        }
         Some(outcome) => Err(OutcomeError::Rejected(write_conflict(problem, &outcome.reason))),
     }
 }

@@ -56,7 +56,11 @@ impl<'a> Walk<'a> {
         };
         let to = self.end.as_deref().map_or(Bound::Unbounded, Bound::Excluded);
         let (mut bytes, mut is_full) = (0, false);
+        let rules = DocPath::write_rules().key();
         let scanned = self.index.scan(from, to, false, &mut |key, value| {
+            if key[self.space..] == rules[..] {
+                return ControlFlow::Continue(());
+            }
             rows.push((key.to_vec(), value.to_vec()));
             bytes += value.len();
             is_full = rows.len() == PAGE || bytes >= PAGE_BYTES;

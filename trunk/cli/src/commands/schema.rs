@@ -239,7 +239,7 @@ fn read_schema(path: &Path) -> Result<Schema, ApiError> {
     }
 }
 
-fn read_json(path: &Path) -> Result<Json, ApiError> {
+pub(super) fn read_json(path: &Path) -> Result<Json, ApiError> {
     parse(path, &read_file(path)?)
 }
 

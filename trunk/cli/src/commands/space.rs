@@ -2,6 +2,7 @@
 
 mod binding;
 mod contact;
+mod rules;
 
 use crate::context::Context;
 use crate::format::read_span;
@@ -91,6 +92,8 @@ pub(crate) enum SpaceCommand {
         /// The new role.
         role: RoleArg,
     },
+    /// Show or set who may create, update and delete an app's documents.
+    Rules(rules::RulesArgs),
     /// Remove a member, revoke all invites and rotate the keys.
     Remove {
         #[command(flatten)]
@@ -209,6 +212,7 @@ impl SpaceCommand {
             Self::Uninvite { .. } => api::SpaceUninvite::NAME,
             Self::Join { .. } => api::SpaceJoin::NAME,
             Self::Role { .. } => api::SpaceRole::NAME,
+            Self::Rules(args) => args.method(),
             Self::Remove { .. } => api::SpaceRemove::NAME,
             Self::Leave { .. } => api::SpaceLeave::NAME,
             Self::Rename { .. } => api::SpaceRename::NAME,
@@ -267,6 +271,7 @@ pub(super) async fn perform(command: SpaceCommand, context: &Context) -> Result<
             let request = RoleRequest { space, member, role: role.into() };
             return confirm::<api::SpaceRole>(context, &request, &done).await;
         }
+        C::Rules(args) => rules::perform(context, args).await?,
         C::Remove { target: Target { space }, member } => {
             return remove(context, RemoveRequest { space, member }).await;
         }

@@ -22,6 +22,8 @@ pub fn register(registry: &mut impl Registry) {
         SpaceInvite => invite;
         SpaceUninvite => uninvite;
         SpaceRole => role;
+        SpaceRulesGet => rules;
+        SpaceRulesSet => set_rules;
         SpaceRemove => remove;
         SpaceLeave => leave;
         SpaceBind => bind;

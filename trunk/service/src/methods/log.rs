@@ -288,6 +288,9 @@ fn control_summary(facts: &Facts, body: &ControlBody) -> String {
             let names: Vec<String> = change.voters.iter().map(|id| facts.name(id)).collect();
             format!("voters changed to {}", names.join(", "))
         }
+        ControlBody::SetPolicy(policy) if policy.fold == Some(3) => {
+            "write rules enabled".to_owned()
+        }
         ControlBody::SetPolicy(_) => "merge rules upgraded".to_owned(),
         ControlBody::Space(_) => "members, invites or keys of the space changed".to_owned(),
         ControlBody::Adopt(_) => "an identity was merged in".to_owned(),
