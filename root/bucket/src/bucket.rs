@@ -135,8 +135,7 @@ impl Bucket {
 
     /// Deletes the objects that exist among `keys`.
     pub fn delete(&self, keys: Vec<String>) -> io::Result<()> {
-        count("delete");
-        let paths = stream::iter(keys).map(|key| Ok(Path::from(key)));
+        let paths = stream::iter(keys).inspect(|_| count("delete")).map(|key| Ok(Path::from(key)));
         let mut deletions = self.store.delete_stream(paths.boxed());
         wait(async move {
             while let Some(deleted) = deletions.next().await {
@@ -204,9 +203,10 @@ fn is_satisfied(mode: &PutMode, stored: Option<&Version>) -> bool {
     }
 }
 
-/// A missing bucket and a proxy before a restarting server also respond with 404. The client
-/// exposes the response only as text.
-fn is_absent(error: &Error) -> bool {
+/// Whether an error proves that the object does not exist. A missing bucket and a proxy before a
+/// restarting server also respond with 404.
+#[must_use]
+pub fn is_absent(error: &Error) -> bool {
     let Error::NotFound { source, .. } = error else { return false };
     let text = source.to_string();
     !text.contains("404 Not Found") || text.contains("<Code>NoSuchKey</Code>")

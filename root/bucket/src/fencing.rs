@@ -24,7 +24,8 @@ impl Writer {
         Self::Fencing(last.map_or(base, |last| base.max(last + 1)))
     }
 
-    /// The state after the write was accepted or its condition failed.
+    /// The state after the write was accepted or its condition failed. A failure must have been
+    /// confirmed by reading the object: passing a free number would leave a gap in the log.
     #[must_use]
     pub const fn after(self, is_accepted: bool) -> Self {
         match (self, is_accepted) {

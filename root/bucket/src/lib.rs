@@ -15,13 +15,13 @@ mod records;
 mod s3;
 mod volume;
 
-pub use bucket::{Bucket, Listed};
+pub use bucket::{Bucket, Listed, is_absent};
 pub use disk::{CacheStamp, ObjectDisk};
 pub use envelope::{decode, encode};
 pub use object_store;
 pub use records::BucketRecords;
-pub use s3::{S3Config, S3ConfigError};
-pub use volume::{Ownership, Volume};
+pub use s3::{Credentials, S3Config, S3ConfigError};
+pub use volume::{Damage, Ownership, Volume};
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -7,6 +7,26 @@ use std::io;
 /// [`Records`] that all nodes of a bucket share.
 pub struct BucketRecords(pub Bucket);
 
+impl BucketRecords {
+    /// Reads records in parallel, and visits those that exist in order.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `visit` or the bucket does, or a record does not decrypt.
+    pub fn get_each(
+        &self,
+        keys: &[String],
+        visit: &mut dyn FnMut(&str, &[u8]) -> io::Result<()>,
+    ) -> io::Result<()> {
+        let objects = keys.iter().map(|key| object_key(key)).collect::<io::Result<Vec<_>>>()?;
+        self.0.get_each(&objects, &mut |at, read| match read {
+            Ok(bytes) => visit(&keys[at], &bytes),
+            // A second read tells a deleted record from a corrupt one.
+            Err(_) => self.get(&keys[at])?.map_or(Ok(()), |it| visit(&keys[at], &it.bytes)),
+        })
+    }
+}
+
 fn object_key(key: &str) -> io::Result<String> {
     check_key(key)?;
     Ok(format!("records/{key}"))

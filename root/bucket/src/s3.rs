@@ -1,9 +1,14 @@
 //! The S3 client. It reads no credentials from the environment or from instance metadata.
 
-use object_store::aws::AmazonS3Builder;
+mod credentials;
+mod transport;
+
+pub use credentials::Credentials;
+
+use object_store::aws::{AmazonS3Builder, AwsCredentialProvider};
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
-use object_store::{ClientOptions, ObjectStore, RetryConfig};
+use object_store::{ClientOptions, ObjectStore, RetryConfig, StaticCredentialProvider};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -42,6 +47,12 @@ pub enum S3ConfigError {
     /// A credential or the region is empty, or cannot be sent in a header.
     #[error("the S3 {0} is missing or contains invalid characters")]
     Field(&'static str),
+    /// The text of the credentials has neither of the supported forms.
+    #[error("expected a key id, a secret key and optionally a session token, each on a line")]
+    Credentials,
+    /// The credentials file cannot be read.
+    #[error("cannot read the credentials in {0}")]
+    File(String, #[source] std::io::Error),
     /// The HTTP client could not be built.
     #[error("cannot create the S3 client")]
     Client(#[from] object_store::Error),
@@ -54,6 +65,18 @@ impl S3Config {
     ///
     /// Fails if a field is missing or malformed.
     pub fn connect(&self) -> Result<Arc<dyn ObjectStore>, S3ConfigError> {
+        self.connect_with(&Credentials::Permanent)
+    }
+
+    /// Like [`Self::connect`], for any kind of credentials.
+    ///
+    /// # Errors
+    ///
+    /// Also fails if the credentials are unreadable or malformed.
+    pub fn connect_with(
+        &self,
+        credentials: &Credentials,
+    ) -> Result<Arc<dyn ObjectStore>, S3ConfigError> {
         let (bucket, prefix) =
             split_url(&self.url).ok_or_else(|| S3ConfigError::Url(self.url.clone()))?;
         let is_plain = is_plain_http(&self.endpoint).ok_or(S3ConfigError::Endpoint)?;
@@ -70,10 +93,23 @@ impl S3Config {
             .with_endpoint(&self.endpoint)
             .with_bucket_name(bucket)
             .with_region(field("region", self.region.as_deref().unwrap_or("us-east-1"))?)
-            .with_access_key_id(field("access key id", &self.access_key_id)?)
-            .with_secret_access_key(field("secret access key", &self.secret_access_key)?)
+            .with_credentials(self.provider(credentials)?)
+            .with_http_connector(transport::Connector)
+            // Not every server has `DeleteObjects`.
+            .with_disable_bulk_delete(true)
             .build()?;
         Ok(Arc::new(PrefixStore::new(client, prefix)))
+    }
+
+    fn provider(&self, source: &Credentials) -> Result<AwsCredentialProvider, S3ConfigError> {
+        let (id, secret) = (&self.access_key_id, &self.secret_access_key);
+        let fixed = match source {
+            Credentials::Permanent => credentials::checked(id, secret, None),
+            Credentials::Session(token) => credentials::checked(id, secret, Some(token)),
+            Credentials::Text(text) => credentials::parse(text),
+            Credentials::File(path) => return Ok(Arc::new(credentials::File::open(path)?)),
+        };
+        Ok(Arc::new(StaticCredentialProvider::new(fixed?)))
     }
 }
 

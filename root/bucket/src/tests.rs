@@ -218,6 +218,40 @@ fn a_missing_log_entry_is_an_error_instead_of_a_shorter_history() {
     bucket.delete(vec![format!("v/log/{:020}", 2)]).unwrap();
     let opened = ObjectDisk::open(claim(&bucket), Arc::new(MemoryDisk::default()), None);
     assert!(opened.err().unwrap().to_string().ends_with("02 is missing"));
+    assert!(Volume::export(&bucket, "v", &MemoryDisk::default()).is_err());
+    assert_eq!(Volume::inspect(&bucket, "v").unwrap(), Some(Damage::LostEntry(2)));
+}
+
+#[test]
+fn numbers_that_claims_skipped_can_be_closed() {
+    let bucket = bucket();
+    write(&*take_over(&bucket), b"kept").unwrap();
+    for number in [3, 5] {
+        bucket.put(&format!("v/log/{number:020}"), &[]).unwrap();
+    }
+    assert_eq!(Volume::inspect(&bucket, "v").unwrap(), Some(Damage::Gaps(vec![2, 4])));
+    Volume::close_gaps(&bucket, "v", &[2, 4]).unwrap();
+    let disk = take_over(&bucket);
+    assert_eq!(contents(&*disk)["a"], b"kept");
+    disk.volume().pack().unwrap();
+    assert_eq!(Volume::inspect(&bucket, "v").unwrap(), None);
+    assert_eq!(Volume::inspect(&bucket, "other").unwrap(), Some(Damage::NoHead));
+}
+
+#[test]
+fn an_export_has_every_earlier_commit_while_the_owner_writes_and_packs() {
+    let bucket = bucket();
+    let disk = take_over(&bucket);
+    for round in 0..50 {
+        write(&*disk, b"x").unwrap();
+        let copy = MemoryDisk::default();
+        std::thread::scope(|scope| {
+            scope.spawn(|| disk.volume().pack().and_then(|()| write(&*disk, b"y")).unwrap());
+            Volume::export(&bucket, "v", &copy).unwrap();
+        });
+        let copied = &contents(&copy)["a"];
+        assert!(copied.len() > 2 * round && contents(&*disk)["a"].starts_with(copied));
+    }
 }
 
 fn sample_volume() -> BTreeMap<String, ByteBuf> {

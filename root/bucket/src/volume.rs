@@ -1,7 +1,10 @@
 //! A set of files in a bucket with a single writer: a head, a log of changes, and packs.
 
 mod packing;
+mod repair;
 mod transfer;
+
+pub use repair::Damage;
 
 use crate::envelope::corrupt;
 use crate::fencing::Writer;
@@ -10,6 +13,7 @@ use crate::{Bucket, decode, encode, lock, unique_name};
 use packing::Backlog;
 use rhizome_records::Version;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -74,8 +78,7 @@ impl Ownership {
     /// Fails if the bucket is unavailable.
     pub fn claim(self, owner: &str) -> io::Result<Option<Arc<Volume>>> {
         let Self { bucket, folder, mut head, version } = self;
-        let entries = bucket.list(&format!("{folder}/log"))?;
-        let last = entries.iter().filter_map(|entry| entry.name.parse().ok()).max();
+        let last = entries(&bucket, &folder)?.into_keys().next_back();
         let mut writer = Writer::claim(head.base, last);
         let previous = std::mem::replace(&mut head.claim, unique_name());
         head.owner = Some(owner.to_owned());
@@ -101,6 +104,28 @@ impl Ownership {
             backlog: Mutex::new(Backlog::of(next - head.base)),
             packing: Mutex::default(),
         })))
+    }
+
+    /// Applies the entries below `end` to this copy of the head. Returns every pack that the head
+    /// or an entry referred to.
+    fn replay(&mut self, end: u64) -> io::Result<Vec<String>> {
+        let head = &mut self.head;
+        let mut packs: Vec<String> = head.files.packs().cloned().collect();
+        let keys: Vec<_> = (head.base..end).map(|number| log_key(&self.folder, number)).collect();
+        self.bucket.get_each(&keys, &mut |at, entry| {
+            let entry = entry?;
+            let operations = if entry.is_empty() { Vec::new() } else { decode(&entry)? };
+            for operation in operations {
+                if let Operation::Append(_, extent) = &operation {
+                    packs.extend(extent.pack().cloned());
+                }
+                let applied = head.files.apply(operation);
+                applied.ok_or_else(|| corrupt(format!("{} changes a missing file", keys[at])))?;
+            }
+            Ok(())
+        })?;
+        head.base = end;
+        Ok(packs)
     }
 }
 
@@ -181,22 +206,7 @@ impl Volume {
         if !current.is_held_by(self) {
             self.stop();
         }
-        let (head, end) = (&mut current.head, self.position()?.1);
-        let mut packs: Vec<String> = head.files.packs().cloned().collect();
-        let keys: Vec<_> = (head.base..end).map(|number| log_key(&self.folder, number)).collect();
-        self.bucket.get_each(&keys, &mut |at, entry| {
-            let entry = entry?;
-            let operations = if entry.is_empty() { Vec::new() } else { decode(&entry)? };
-            for operation in operations {
-                if let Operation::Append(_, extent) = &operation {
-                    packs.extend(extent.pack().cloned());
-                }
-                let applied = head.files.apply(operation);
-                applied.ok_or_else(|| corrupt(format!("{} changes a missing file", keys[at])))?;
-            }
-            Ok(())
-        })?;
-        head.base = end;
+        let packs = current.replay(self.position()?.1)?;
         Ok((current, packs))
     }
 
@@ -208,12 +218,22 @@ impl Volume {
     }
 
     fn pack_key(&self, name: &str) -> String {
-        format!("{}/packs/{name}", self.folder)
+        pack_key(&self.folder, name)
     }
 }
 
 pub(crate) fn fenced() -> io::Error {
     io::Error::other("this node no longer owns the volume")
+}
+
+/// Whether each stored log entry is a fence, by number.
+fn entries(bucket: &Bucket, folder: &str) -> io::Result<BTreeMap<u64, bool>> {
+    let listed = bucket.list(&format!("{folder}/log"))?;
+    Ok(listed.iter().filter_map(|entry| Some((entry.name.parse().ok()?, entry.is_empty))).collect())
+}
+
+fn pack_key(folder: &str, name: &str) -> String {
+    format!("{folder}/packs/{name}")
 }
 
 fn head_key(folder: &str) -> String {

@@ -2,7 +2,7 @@
 //!
 //! Packing reads the bucket instead of the cache, so local corruption cannot spread.
 
-use super::{Head, Ownership, Volume, fenced, head_key, log_key};
+use super::{Head, Ownership, Volume, entries, fenced, head_key, log_key};
 use crate::fencing::is_garbage;
 use crate::manifest::{Extent, Manifest, Operation};
 use crate::{encode, lock};
@@ -111,10 +111,8 @@ impl Volume {
             packs.remove(live);
         }
         let mut garbage: Vec<String> = packs.iter().map(|name| self.pack_key(name)).collect();
-        for entry in self.bucket.list(&format!("{}/log", self.folder))? {
-            if let Ok(number) = entry.name.parse()
-                && is_garbage(number, entry.is_empty, head.base)
-            {
+        for (number, is_fence) in entries(&self.bucket, &self.folder)? {
+            if is_garbage(number, is_fence, head.base) {
                 garbage.push(log_key(&self.folder, number));
             }
         }

@@ -1,14 +1,17 @@
 //! Copies whole volumes from and to a local disk.
 
-use super::Volume;
+use super::{Ownership, Volume, entries, pack_key};
 use crate::envelope::corrupt;
-use crate::lock;
 use crate::manifest::{Extent, Operation};
+use crate::{Bucket, lock};
 use rhizome_store::Disk;
 use std::io;
 use std::sync::Arc;
 
 const IMPORT_PACK_BYTES: usize = 4 << 20;
+
+/// Each further attempt at an export needs the owner to have packed meanwhile.
+const EXPORT_ATTEMPTS_MAX: usize = 20;
 
 impl Volume {
     /// Replaces the volume's files with those of `sources`, and compares them by reading back.
@@ -17,8 +20,9 @@ impl Volume {
     ///
     /// Fails if a disk or the bucket fails, or the copy differs.
     pub fn import(self: &Arc<Self>, sources: &[&dyn Disk]) -> io::Result<()> {
-        let earlier = self.replay()?.0.head.files.0;
-        let mut operations: Vec<_> = earlier.into_keys().map(Operation::Remove).collect();
+        let (current, _) = self.replay()?;
+        let earlier = current.head.files.0.keys().cloned();
+        let mut operations: Vec<_> = earlier.map(Operation::Remove).collect();
         let mut buffer = vec![0; IMPORT_PACK_BYTES];
         for source in sources {
             for name in source.list()? {
@@ -26,7 +30,7 @@ impl Volume {
                 let mut offset = 0;
                 while let len @ 1.. = source.read_at(&name, offset, &mut buffer)? {
                     let (extent, mut copy) = (self.upload(&buffer[..len])?, Vec::new());
-                    self.read(std::slice::from_ref(&extent), &mut |bytes| {
+                    current.read_extents(std::slice::from_ref(&extent), &mut |bytes| {
                         copy.extend_from_slice(bytes);
                         Ok(())
                     })?;
@@ -44,16 +48,46 @@ impl Volume {
     /// Replaces the files of `target` with the volume's.
     pub(crate) fn download(&self, target: &dyn Disk) -> io::Result<()> {
         let _packing = lock(&self.packing);
-        let files = self.replay()?.0.head.files.0;
+        self.replay()?.0.write_files(target)
+    }
+
+    /// Replaces the files of `target` with one state of the volume in `folder`, which includes all
+    /// commits before this call. Writes nothing to the bucket, so the owner can keep working.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the disk or the bucket fails, or the volume is corrupt.
+    pub fn export(bucket: &Bucket, folder: &str, target: &dyn Disk) -> io::Result<()> {
+        for _ in 0..EXPORT_ATTEMPTS_MAX {
+            let mut state = Ownership::read(bucket, folder)?;
+            let base = state.head.base;
+            let was_packed = || Ownership::read(bucket, folder).map(|now| now.head.base != base);
+            let last = entries(bucket, folder)?.into_keys().next_back();
+            let replayed = state.replay(last.map_or(base, |last| base.max(last + 1)));
+            // Even after a success: the listing may have missed entries that packing deleted.
+            if was_packed()? {
+                continue;
+            }
+            let written = replayed.and_then(|_| state.write_files(target));
+            if written.is_ok() || !was_packed()? {
+                return written;
+            }
+        }
+        Err(io::Error::other(format!("{folder} changed during every attempt to copy it")))
+    }
+}
+
+impl Ownership {
+    fn write_files(&self, target: &dyn Disk) -> io::Result<()> {
         target.list()?.iter().try_for_each(|name| target.remove(name))?;
-        for (name, extents) in &files {
+        for (name, extents) in &self.head.files.0 {
             target.create(name)?;
-            self.read(extents, &mut |bytes| target.append(name, bytes))?;
+            self.read_extents(extents, &mut |bytes| target.append(name, bytes))?;
         }
         Ok(())
     }
 
-    fn read(
+    fn read_extents(
         &self,
         extents: &[Extent],
         visit: &mut dyn FnMut(&[u8]) -> io::Result<()>,
@@ -64,7 +98,7 @@ impl Volume {
                 match extent {
                     Extent::Inline(bytes) => visit(bytes)?,
                     Extent::Pack(name, len) => {
-                        keys.push(self.pack_key(name));
+                        keys.push(pack_key(&self.folder, name));
                         lengths.push(*len as usize);
                     }
                 }
