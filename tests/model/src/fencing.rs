@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 
 /// Every history that a node acknowledged is a prefix of the stored one.
 pub const SAFE: &str = "no acknowledged write is lost or reordered";
+/// A new owner can replay the log.
+pub const GAPLESS: &str = "the log has no gap";
 /// The interesting case is reached.
 pub const RESUMED: &str = "an owner is fenced after its successor packed";
 
@@ -23,6 +25,8 @@ pub enum Defect {
     OverwritesHead,
     /// A node owns the volume as soon as its fence exists.
     SkipsHead,
+    /// A conflict response counts as a failed condition, without reading the entry.
+    TrustsConflicts,
 }
 
 /// The bounds of the model.
@@ -74,6 +78,8 @@ pub enum Action {
     Step(usize),
     /// Its log entry arrives, but the response is lost.
     LoseResponse(usize),
+    /// The server reports a conflict for its log entry, and stores nothing.
+    Conflict(usize),
     /// Its next step in packing.
     Pack(usize),
     /// A packer's deletion of this entry arrives, however late.
@@ -101,6 +107,17 @@ impl World {
             state.log.remove(&number);
         }
         (number < self.entries).then(|| *state.log.entry(number).or_insert(entry) == entry)
+    }
+
+    /// The node reads the entry back. If it is absent, the node retries, which changes no state, or
+    /// gives up. Otherwise the outcome is that of an ordinary step.
+    fn conflict(&self, state: &mut State, node: usize) -> Option<()> {
+        let writer = state.nodes[node].writer?;
+        let (Writer::Fencing(number) | Writer::Owning(number)) = writer else { return None };
+        let is_trusted = self.defect == Some(Defect::TrustsConflicts);
+        state.nodes[node].writer =
+            Some(if is_trusted { writer.after(false) } else { Writer::Stopped });
+        (number < self.entries && !state.log.contains_key(&number)).then_some(())
     }
 
     fn replace_head(&self, state: &mut State, expected: &Head, new: Head) -> bool {
@@ -163,6 +180,7 @@ impl Model for World {
         let started = state.nodes.iter().filter(|node| **node != Node::default()).count();
         for node in 0..self.nodes.min(started + 1) {
             actions.extend([Action::Step(node), Action::LoseResponse(node), Action::Pack(node)]);
+            actions.push(Action::Conflict(node));
         }
         let keeps_fences = self.defect != Some(Defect::DeletesFences);
         for (number, (_, is_fence)) in &state.log {
@@ -177,6 +195,7 @@ impl Model for World {
         match action {
             Action::Step(node) => self.step(&mut next, node),
             Action::LoseResponse(node) => self.create(&mut next, node).map(drop),
+            Action::Conflict(node) => self.conflict(&mut next, node),
             Action::Pack(node) => self.pack(&mut next, node),
             Action::Delete(number) => next.log.remove(&number).map(drop),
         }?;
@@ -188,6 +207,10 @@ impl Model for World {
             Property::always(SAFE, |_, state: &State| {
                 let stored = state.stored(u64::MAX);
                 state.nodes.iter().all(|node| stored.starts_with(&node.history))
+            }),
+            Property::always(GAPLESS, |_, state: &State| {
+                let unpacked = state.log.range(state.head.base..);
+                unpacked.zip(state.head.base..).all(|((number, _), next)| *number == next)
             }),
             Property::sometimes(RESUMED, |_, state: &State| {
                 state.nodes[0].writer == Some(Writer::Stopped)

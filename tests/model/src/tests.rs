@@ -184,4 +184,6 @@ fn fencing_fails_without_any_one_of_its_rules() {
     for defect in [DeletesFences, OverwritesEntries, OverwritesHead, SkipsHead] {
         refutes(fencing::World { nodes: 2, entries: 5, defect: Some(defect) }, fencing::SAFE);
     }
+    let defect = Some(fencing::Defect::TrustsConflicts);
+    refutes(fencing::World { nodes: 1, entries: 3, defect }, fencing::GAPLESS);
 }
