@@ -5,9 +5,9 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use rhizome_api::pin::PinLocation;
 use rhizome_api::{ApiError, Problem, Secret};
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid};
-use rhizome_bucket::S3Config;
 use rhizome_bucket::object_store::path::Path as Key;
 use rhizome_bucket::object_store::{Error, ObjectStore, ObjectStoreExt};
+use rhizome_bucket::{Credentials, S3Config, is_absent};
 use rhizome_net::http::root_cause;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -24,18 +24,13 @@ impl Objects {
         if address.contains(['@', '?']) {
             return Err(invalid("a URL cannot have a password or query; use --credentials FILE"));
         }
-        let words = credentials.as_ref().map_or("", Secret::expose).split_whitespace();
-        let [id, secret] = words.collect::<Vec<_>>()[..] else {
-            return Err(invalid("S3 needs --credentials FILE, with a key id and a secret key"));
-        };
-        let config = S3Config {
-            url: address.clone(),
-            endpoint: endpoint.ok_or_else(|| invalid("S3 needs --endpoint URL"))?,
-            region,
-            access_key_id: id.to_owned(),
-            secret_access_key: secret.to_owned(),
-        };
-        let store = config.connect().map_err(|it| ApiError::from_error(Problem::USAGE, &it))?;
+        let text = credentials.as_ref().map(Secret::expose).ok_or_else(|| {
+            invalid("S3 needs --credentials FILE, with a key id and a secret key")
+        })?;
+        let endpoint = endpoint.ok_or_else(|| invalid("S3 needs --endpoint URL"))?;
+        let config = S3Config { url: address.clone(), endpoint, region, ..S3Config::default() };
+        let store = config.connect_with(&Credentials::Text(text.to_owned()));
+        let store = store.map_err(|it| ApiError::from_error(Problem::USAGE, &it))?;
         Ok(Self { store, address, namespace })
     }
 
@@ -57,6 +52,7 @@ impl Objects {
 
     async fn delete(&self, keys: Vec<Key>) -> Result<(), ApiError> {
         let deleted = self.store.delete_stream(stream::iter(keys).map(Ok).boxed());
+        let deleted = deleted.filter(|it| std::future::ready(!it.as_ref().is_err_and(is_absent)));
         deleted.map_ok(drop).try_collect().await.map_err(|error| self.failed(&error))
     }
 
@@ -90,7 +86,8 @@ impl Target for Objects {
     async fn get(&self, cid: Cid) -> Result<Option<Vec<u8>>, ApiError> {
         let bytes = match self.store.get(&self.block_key(cid)).await {
             Ok(object) if object.meta.size <= BLOCK_BYTES_READ_MAX as u64 => object.bytes().await,
-            Ok(_) | Err(Error::NotFound { .. }) => return Ok(None),
+            Ok(_) => return Ok(None),
+            Err(error) if is_absent(&error) => return Ok(None),
             Err(error) => Err(error),
         };
         bytes.map(|bytes| Some(bytes.into())).map_err(|error| self.failed(&error))
