@@ -76,7 +76,8 @@ async fn converse(
         return Ok(());
     }
     let code = code.unwrap_or_default();
-    let is_invited = Invitations::of(node).lets_in(&code);
+    let invited = Invitations::of(node).try_lets_in(&code);
+    let is_invited = invited == Ok(true);
     // Whoever merely knows of an identity keeps nobody waiting.
     let _turn =
         if is_invited { node.state::<Arrivals>().turn(genesis.identity_id()).await } else { None };
@@ -85,7 +86,9 @@ async fn converse(
             return Err(refused("this pod is already a trusted device of that identity"));
         }
         Ok(_) => Some(known_device(node, &home, &records).await?),
-        Err(_) if !is_invited && !is_disk_full(node) => return Err(refused(NOT_INVITED)),
+        Err(_) if !is_invited && !is_disk_full(node) => {
+            return invited.and(Err(refused(NOT_INVITED)));
+        }
         Err(_) => check_capacity(node, &home).map(|()| None)?,
     };
     let (device, in_use) = match &before {

@@ -10,6 +10,7 @@ use rhizome_home::IdentityHome;
 use rhizome_home::blocking::block_in_place;
 use rhizome_node::Node;
 use serde::{Deserialize, Serialize};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 const KEY: &str = "domains";
@@ -25,7 +26,10 @@ struct Stored {
 
 /// Keeps a slow read from replacing the result of a later one.
 #[derive(Default)]
-pub(crate) struct Refreshing(Mutex<()>);
+pub(crate) struct Refreshing {
+    lock: Mutex<()>,
+    has_succeeded: AtomicBool,
+}
 
 /// The cached domains, the default one first.
 #[must_use]
@@ -155,12 +159,24 @@ pub fn choose(node: &Node, requested: Option<&str>) -> Result<Option<String>, Ap
     if names.contains(&name) { Ok(Some(name)) } else { Err(unknown(&name)) }
 }
 
+/// Fills the cache if that failed at startup. Call it before acting on a domain's absence.
+///
+/// # Errors
+///
+/// Fails if the domains still cannot be read.
+pub fn ensure_loaded(node: &Node) -> Result<(), ApiError> {
+    let is_loaded = node.state::<Refreshing>().has_succeeded.load(Ordering::Acquire);
+    if is_loaded { Ok(()) } else { refresh(node).map(drop) }
+}
+
 /// Reads the stored domains into the node's cache.
 pub(crate) fn refresh(node: &Node) -> Result<Vec<String>, ApiError> {
     block_in_place(|| {
-        let _alone = node.state::<Refreshing>().0.lock().unwrap_or_else(PoisonError::into_inner);
+        let state = node.state::<Refreshing>();
+        let _alone = state.lock.lock().unwrap_or_else(PoisonError::into_inner);
         let Stored { names } = records::read(node, KEY)?.unwrap_or_default();
         node.set_domains(names.clone());
+        state.has_succeeded.store(true, Ordering::Release);
         Ok(names)
     })
 }

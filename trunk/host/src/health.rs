@@ -173,7 +173,12 @@ fn tenant_data(node: &Node) -> Result<Finding, ApiError> {
     let unserved = tenants.iter().filter(|tenant| tenant.unserved.is_some()).count();
     let damaged = tenants.iter().filter(|tenant| tenant.damaged).count();
     let served = count((tenants.len() - unserved) as u64);
-    let message = format!("{served} served, {unserved} not served, {damaged} with corrupt data");
+    let faults = format!("{unserved} not served, {damaged} with corrupt data");
+    let message = match node.storage() {
+        // Only a tenant's owner opens it.
+        Some(_) => format!("On this node only: {faults}; check each node"),
+        None => format!("{served} served, {faults}"),
+    };
     Ok((level(unserved > 0, damaged > 0), message, "rhizome admin tenant list"))
 }
 
@@ -213,9 +218,6 @@ fn expiry(all: &[DomainCertificate], now_ms: u64) -> Finding {
 }
 
 fn backup(node: &Node) -> Result<Finding, ApiError> {
-    if uses_bucket(node.dir()) {
-        return Ok((HealthLevel::Ok, "Not checked: the data is in a bucket".to_owned(), ""));
-    }
     let (now_ms, action) = (clock::now_ms(), "rhizome admin backup create --to FOLDER");
     let Some(HostBackup { created_ms, path, .. }) = last_backup(node)? else {
         return Ok((HealthLevel::Warning, "No backup is recorded".to_owned(), action));

@@ -166,8 +166,17 @@ impl Invitations {
 
     /// Whether a code lets somebody in now.
     pub fn lets_in(&self, code: &str) -> bool {
-        let open = self.all().inspect_err(|error| tracing::warn!(%error, "admitting nobody"));
-        open.is_ok_and(|open| open.iter().any(|one| one.code == code))
+        let is_open = self.try_lets_in(code);
+        is_open.inspect_err(|error| tracing::warn!(%error, "admitting nobody")).unwrap_or(false)
+    }
+
+    /// Whether a code belongs to an open invitation.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the invitations cannot be read.
+    pub fn try_lets_in(&self, code: &str) -> Result<bool, ApiError> {
+        Ok(self.all()?.iter().any(|one| one.code == code))
     }
 
     /// Lets one identity in for a code, on the terms it was made for.

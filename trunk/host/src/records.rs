@@ -55,6 +55,17 @@ pub fn delete(node: &Node, key: &str) -> Result<(), ApiError> {
     perform("delete", key, || node.records().delete(key))
 }
 
+/// Classifies a storage error. [`Problem::HOST_STORAGE`] is an outage of the bucket; the others can
+/// concern a single record.
+#[must_use]
+pub fn problem_of(error: &io::Error) -> Problem {
+    match error.kind() {
+        io::ErrorKind::Other | io::ErrorKind::TimedOut => Problem::HOST_STORAGE,
+        io::ErrorKind::InvalidData => Problem::DAMAGED,
+        _ => Problem::of_unwritten(error),
+    }
+}
+
 pub(crate) fn read_in<T: DeserializeOwned>(
     records: &dyn Records,
     key: &str,
@@ -108,6 +119,6 @@ pub(crate) fn decode<T: DeserializeOwned>(key: &str, bytes: &[u8]) -> Result<T, 
 fn perform<T>(verb: &str, key: &str, call: impl FnOnce() -> io::Result<T>) -> Result<T, ApiError> {
     block_in_place(call).map_err(|error| {
         let message = format!("cannot {verb} host record {key}");
-        ApiError::new(Problem::of_unwritten(&error), message).caused_by(&error)
+        ApiError::new(problem_of(&error), message).caused_by(&error)
     })
 }

@@ -55,6 +55,9 @@ fn way_out(one: &Unserved) -> String {
             "restore the file from a copy, or write {\"hosted\":true} to it"
         }
         true => "restore the file from a copy",
+        false if one.why.contains("/log/") && one.why.contains("is missing") => {
+            "stop all nodes and run rhizome admin storage repair"
+        }
         false => "fix the cause, and the tenant is served on its next connection",
     };
     let id = one.home.folder_name();

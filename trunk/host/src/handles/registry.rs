@@ -38,6 +38,7 @@ pub(super) struct Claim {
 
 /// The claim to `name@host`. A handle from before its host name became a domain stays valid.
 pub(super) fn find(node: &Node, host: &str, name: &str) -> Result<Option<Claim>, ApiError> {
+    domains::ensure_loaded(node)?;
     let key = format!("{PREFIX}{host}");
     let advertised = node.browser_addresses().iter().any(|url| domains::host_of(url) == host);
     if node.has_domain(host) {
