@@ -53,7 +53,7 @@ impl Content for Published {
         let missing = || Error::Missing { cid: *cid };
         let site = self.site.as_ref().filter(|site| site.blocks.contains_key(cid));
         let (site, node) = (site.ok_or_else(missing)?, &self.node);
-        match read_stored(node.clone(), site.clone(), *cid).await {
+        match read_stored(node.clone(), site.clone(), *cid).await? {
             Some(bytes) => Ok(bytes.into()),
             None if self.only_if_cached => Err(missing().into()),
             None => site.block(node, cid).await.map(Bytes::from).ok_or_else(|| {
@@ -74,16 +74,17 @@ impl Content for Published {
     }
 }
 
-async fn read_stored(node: Node, site: Arc<Site>, cid: Cid) -> Option<Vec<u8>> {
+async fn read_stored(node: Node, site: Arc<Site>, cid: Cid) -> Result<Option<Vec<u8>>, ApiError> {
     let reads = if node.storage().is_some() { &BUCKET_READS } else { &DISK_READS };
     let permit = reads.acquire().await;
     let read = move || {
         // Another site may have the same file, and one tenant's eviction must not hide it.
         let elsewhere = || catalog::live(&node).iter().find_map(|other| other.stored(&node, &cid));
         // The permit outlives the read even if the client disconnects.
-        (site.stored(&node, &cid).or_else(elsewhere), permit)
+        let _permit = permit;
+        Ok(site.try_stored(&node, &cid)?.or_else(elsewhere))
     };
-    tokio::task::spawn_blocking(read).await.ok()?.0
+    rhizome_home::blocking::on_pool(read).await
 }
 
 /// A tenant's encrypted blocks. The identity is not held between blocks: the host may close it.

@@ -9,3 +9,4 @@ mod progress;
 pub(crate) mod publish;
 pub(crate) mod renewal;
 mod scan;
+pub(crate) mod staleness;

@@ -3,6 +3,7 @@
 pub(crate) mod account;
 pub(crate) mod address;
 pub mod admin;
+pub(crate) mod block_cache;
 pub mod catalog;
 mod entry;
 pub(crate) mod origin;

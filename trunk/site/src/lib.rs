@@ -29,13 +29,15 @@ use std::sync::Arc;
 pub fn register(features: &mut Features) {
     features.add_state(catalog::Catalog::default());
     features.add_state(host::account::Locks::default());
+    features.add_state(host::block_cache::BlockCache::default());
+    features.add_state(device::staleness::Notices::default());
     features.add_state(host::site::MirrorSlot::default());
     features.add_state(device::client::StreamLock::default());
     features.add_stream(protocol::STREAM, |node, stream| {
         Box::pin(host::responder::serve(node, stream))
     });
-    features.add_holdings(rhizome_node::holdings::SITE, |_, identity| {
-        Box::pin(device::holdings::list(identity))
+    features.add_holdings(rhizome_node::holdings::SITE, |node, identity| {
+        Box::pin(device::holdings::list(node, identity))
     });
     features.add_hook(Hook);
     rhizome_node::add_methods! { features;

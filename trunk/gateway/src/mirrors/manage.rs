@@ -152,8 +152,14 @@ fn existing_path(node: &Node, site: &Site, text: &str) -> Result<String, ApiErro
     let invalid =
         |error| ApiError::new(Problem::INVALID, format!("cannot mirror `{text}`: {error}"));
     let path: Path = text.parse().map_err(invalid)?;
-    let source = |cid: &Cid| site.stored(node, cid).ok_or(Error::Missing { cid: *cid });
-    unixfs::resolve(&source, site.root, &path).map_err(invalid)?;
+    let source = |cid: &Cid| {
+        let found = site.try_stored(node, cid).map_err(|error| Error::Source(error.message))?;
+        found.ok_or(Error::Missing { cid: *cid })
+    };
+    unixfs::resolve(&source, site.root, &path).map_err(|error| match error {
+        Error::Source(message) => ApiError::new(Problem::HOST_STORAGE, message),
+        error => invalid(error),
+    })?;
     Ok(path.to_string())
 }
 

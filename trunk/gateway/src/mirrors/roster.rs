@@ -136,7 +136,7 @@ pub(super) fn read(node: &Node, name: &str) -> Result<Entry, ApiError> {
     if !is_slug(name) {
         return Ok(Entry::new(name, None, None));
     }
-    Ok(Entry::new(name, catalog::get(node, name), records::read(node, &key(name))?))
+    Ok(Entry::new(name, catalog::try_get(node, name)?, records::read(node, &key(name))?))
 }
 
 /// Changes a roster atomically. `change` may run more than once.
@@ -146,7 +146,7 @@ pub(super) fn update<R>(
     mut change: impl FnMut(&mut Entry) -> Result<R, ApiError>,
 ) -> Result<R, ApiError> {
     let result = records::update(node, &key(name), |stored| {
-        let mut entry = Entry::new(name, catalog::get(node, name), stored);
+        let mut entry = Entry::new(name, catalog::try_get(node, name)?, stored);
         change(&mut entry).map(|result| (entry.roster, result))
     })?;
     activity(node, name).roster.send_replace(None);
@@ -156,11 +156,12 @@ pub(super) fn update<R>(
 /// Every published site, and every other name that has a roster.
 pub(super) fn all(node: &Node) -> Result<Vec<Entry>, ApiError> {
     let mut entries = BTreeMap::new();
-    for site in catalog::live(node) {
+    for site in catalog::try_live(node)? {
         entries.insert(site.name.clone(), Entry::new(&site.name, Some(site.clone()), None));
     }
     for name in records::list(node, PREFIX)?.iter().filter_map(|key| key.strip_prefix(PREFIX)) {
-        entries.insert(name.to_owned(), read(node, name)?);
+        let site = entries.remove(name).and_then(|entry| entry.site);
+        entries.insert(name.to_owned(), Entry::new(name, site, records::read(node, &key(name))?));
     }
     Ok(entries.into_values().collect())
 }

@@ -184,7 +184,7 @@ fn into_result(response: Response) -> Result<Response, ApiError> {
     let hint = match problem {
         Problem::QUOTA => "add --keep 1 to delete earlier versions, or ask for a larger quota",
         Problem::EXISTS => "choose another name with --name",
-        Problem::ABORTED => "run the command again",
+        Problem::ABORTED | Problem::HOST_STORAGE => "run the command again",
         _ => "rhizome site list",
     };
     Err(ApiError::new(problem, format!("{message:.1000}")).hint(hint))

@@ -74,12 +74,11 @@ pub(super) fn all(identity: &Identity) -> Result<Vec<SiteKey>, ApiError> {
     Ok(all)
 }
 
-/// The current key of each published site, sorted by name.
-pub(super) fn published(identity: &Identity) -> Result<Vec<SiteKey>, ApiError> {
+/// The current key of each site, sorted by name.
+pub(super) fn current(identity: &Identity) -> Result<Vec<SiteKey>, ApiError> {
     let mut keys = all(identity)?;
     keys.sort_by(|a, b| (&a.name, b.sequence).cmp(&(&b.name, a.sequence)));
     keys.dedup_by(|a, b| a.name == b.name);
-    keys.retain(|key| key.published);
     Ok(keys)
 }
 

@@ -1,14 +1,14 @@
 //! Listing, rolling back and unpublishing the identity's sites.
 
 use super::client::{SiteClient, call, hosts};
-use super::keyring;
+use super::{keyring, staleness};
 use crate::protocol::{Action, Request, Response, Status};
 use crate::release::Release;
 use rhizome_api::site::{
     Site, SiteHistoryAnswer, SiteRequest, SiteRollbackRequest, SiteState, SiteVersion, SitesAnswer,
 };
 use rhizome_api::{ApiError, Problem};
-use rhizome_node::Caller;
+use rhizome_node::{Caller, Identity, Node};
 
 /// Lists the sites on all cloud peers of the identity.
 ///
@@ -16,15 +16,31 @@ use rhizome_node::Caller;
 ///
 /// Fails if the pod has no identity. An unreachable peer is reported in the response.
 pub async fn list(caller: &Caller) -> Result<SitesAnswer, ApiError> {
-    let (identity, mut answer) = (caller.person()?, SitesAnswer::default());
-    for host in hosts(&identity).await? {
-        match call(caller.node(), &identity, &host, &Request::List).await {
-            Ok(Response::Sites(sites)) => {
-                let describe = |status: Status| status.describe(identity.id().to_string());
-                answer.sites.extend(sites.into_iter().map(describe));
+    survey(caller.node(), &*caller.person()?).await
+}
+
+/// Lists the sites, including those that a host has lost, and records which are stale.
+pub(super) async fn survey(node: &Node, identity: &Identity) -> Result<SitesAnswer, ApiError> {
+    let (keys, mut answer) = (keyring::current(identity)?, SitesAnswer::default());
+    let tenant = identity.id().to_string();
+    for host in hosts(identity).await? {
+        let Ok(Response::Sites(mut sites)) = call(node, identity, &host, &Request::List).await
+        else {
+            answer.unreachable.push(host.name);
+            continue;
+        };
+        for key in keys.iter().filter(|key| key.host == host.id.to_string()) {
+            let status = sites.iter_mut().find(|status| status.name == key.name);
+            let reason @ Some(_) = staleness::observe(node, key, status.as_deref()) else {
+                continue;
+            };
+            let (name, tenant) = (key.name.clone(), tenant.clone());
+            match status {
+                Some(status) => status.reason = reason,
+                None => answer.sites.push(Site { name, tenant, reason, ..Site::default() }),
             }
-            _ => answer.unreachable.push(host.name),
         }
+        answer.sites.extend(sites.into_iter().map(|status| status.describe(tenant.clone())));
     }
     answer.sites.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(answer)
@@ -79,7 +95,14 @@ pub async fn unpublish(caller: &Caller, request: SiteRequest) -> Result<Site, Ap
         return Ok(Site { name: request.name, state: SiteState::Unpublished, ..Site::default() });
     }
     let client = open(caller, &request.name).await?;
-    let status = client.status(Action::Unpublish).await?;
+    let status = match client.status(Action::Unpublish).await {
+        // The host has lost the site, so only the keyring changes.
+        Err(error) if error.id == Problem::UNKNOWN_NAME.id && keys.sequence() > 0 => {
+            client.status(Action::Status).await?
+        }
+        status => status?,
+    };
+    keys.all.iter().for_each(|key| staleness::forget(caller.node(), key));
     keys.mark_unpublished(&identity).await?;
     Ok(client.describe(status))
 }

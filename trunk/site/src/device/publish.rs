@@ -70,6 +70,7 @@ async fn run(
         upload(&client, &scan, &missing, &events).await?;
         let sequence = same.unwrap_or_else(|| client.next_sequence(&status));
         status = client.commit(&key, content, sequence).await?;
+        super::staleness::forget(caller.node(), &key);
     }
     Ok(SitePublished {
         site: client.describe(status),

@@ -8,16 +8,20 @@ use crate::unverified;
 use rhizome_api::site::SiteState;
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
+use rhizome_identity::DeviceId;
 use rhizome_node::{Identity, Node};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 /// Renewing early leaves nearly the whole validity for a time when all devices are off.
 const RENEW_AFTER_MS: u64 = 7 * DAY_MS;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
+
+/// Minimum time between two checks on an unstable connection.
+const RECONNECT_PAUSE: Duration = Duration::from_secs(1);
 
 /// Minimum time between two looks for a first site while the identity is being written.
 const KEYRING_INTERVAL: Duration = Duration::from_secs(30);
@@ -27,15 +31,21 @@ pub(crate) async fn run(node: Node, identity: Arc<Identity>) {
     let renewing = async {
         let mut pulse = identity.handle.pulse();
         loop {
-            let keys = keyring::all(&identity).unwrap_or_default();
-            let names: BTreeSet<_> =
-                keys.into_iter().filter(|key| key.published).map(|key| key.name).collect();
-            if names.is_empty() {
+            let keys = keyring::current(&identity)
+                .inspect_err(|error| tracing::warn!(%error, "cannot read the site keys"))
+                .unwrap_or_default();
+            if keys.is_empty() {
                 let _ = pulse.changed().await;
                 sleep(KEYRING_INTERVAL).await;
                 continue;
             }
-            for site in &names {
+            let before = connections(&identity, &keys);
+            if !before.is_empty()
+                && let Err(error) = Box::pin(super::manage::survey(&node, &identity)).await
+            {
+                tracing::warn!(%error, "cannot check the sites");
+            }
+            for site in keys.iter().filter(|key| key.published).map(|key| &key.name) {
                 // Boxed, so that identities without sites do not carry the large future.
                 match Box::pin(renew(&node, &identity, site)).await {
                     Err(error) if error.id == Problem::PEER_UNREACHABLE.id => {}
@@ -43,10 +53,23 @@ pub(crate) async fn run(node: Node, identity: Arc<Identity>) {
                     Ok(()) => {}
                 }
             }
-            sleep(CHECK_INTERVAL).await;
+            // A host that reconnects may have been restored from a backup.
+            let reconnected = async {
+                while connections(&identity, &keys).is_subset(&before)
+                    && pulse.changed().await.is_ok()
+                {}
+            };
+            let _ = timeout(CHECK_INTERVAL, reconnected).await;
+            sleep(RECONNECT_PAUSE).await;
         }
     };
     let _: Result<(), _> = identity.handle.while_open(renewing).await;
+}
+
+/// The numbers of the current connections to the sites' hosts.
+fn connections(identity: &Identity, keys: &[SiteKey]) -> BTreeSet<u64> {
+    let hosts = keys.iter().filter_map(|key| key.host.parse::<DeviceId>().ok());
+    hosts.filter_map(|host| identity.links().get(&host).map(|(number, _)| *number)).collect()
 }
 
 async fn renew(node: &Node, identity: &Arc<Identity>, name: &str) -> Result<(), ApiError> {

@@ -44,6 +44,16 @@ pub(super) fn is_hosted(node: &Node, tenant: &IdentityId) -> bool {
     home(node, tenant).is_some()
 }
 
+/// Whether the operator removed a tenant. A node of a bucket may just not have read a new one yet.
+pub(super) fn is_removed(node: &Node, tenant: &IdentityId) -> bool {
+    let is_set_aside = || {
+        let name = node.home().identity(tenant).folder_name();
+        let removed = block_in_place(|| node.home().removed());
+        removed.is_ok_and(|all| all.iter().any(|home| home.folder_name().starts_with(&name)))
+    };
+    !is_hosted(node, tenant) && (node.storage().is_none() || is_set_aside())
+}
+
 pub(super) fn sites(node: &Node, tenant: &IdentityId) -> Result<BTreeMap<String, Entry>, ApiError> {
     let (rows, tenant) = (catalog::latest(node)?, tenant.to_string());
     let own = rows.iter().filter(|(_, row)| row.entry.tenant == tenant);
@@ -96,7 +106,7 @@ pub(crate) fn delete_sites(node: &Node, tenant: &IdentityId) -> Result<(), ApiEr
         own.iter().try_for_each(|(name, entry)| {
             let store = Store { node, name };
             // Blocks first: on a full disk, the entry can be written only afterwards.
-            store.cids()?.iter().try_for_each(|cid| store.remove(cid))?;
+            store.remove_all(store.cids()?.iter())?;
             address::drop_certificate(store, &clear(store, entry)?)
         })
     })

@@ -23,7 +23,9 @@ pub fn is_site_host(node: &Node, host: &str) -> bool {
         node.has_domain(domain) || own_addresses(node).any(|own| own.host() == Some(domain))
     };
     let exists = || {
-        let rows = catalog::last_known(node);
+        let rows = catalog::last_known(node).filter(|_| !catalog::is_unreadable(node, name));
+        // In doubt, the site's router reports the storage failure.
+        let Some(rows) = rows else { return !is_own(host) };
         rows.get(name).is_some_and(|row| is_below(&row.entry, parent))
     };
     node.options().host

@@ -10,14 +10,14 @@ use super::{account, address};
 use crate::protocol::Status;
 use rhizome_api::site::SiteState;
 use rhizome_api::{ApiError, Problem};
-use rhizome_home::blocking::block_in_place;
+use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_home::clock;
 use rhizome_host::records;
 use rhizome_ipfs::Cid;
 use rhizome_ipfs::ipns::Name;
 use rhizome_node::Node;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::{Duration, Instant};
@@ -46,14 +46,26 @@ pub(super) type Rows = Arc<BTreeMap<String, Arc<Row>>>;
 pub(crate) struct Catalog {
     /// The rows, and when they were read.
     view: RwLock<Option<(Rows, Instant)>>,
-    refreshing: Mutex<()>,
+    /// Held during a refresh. Has the latest failure, which the callers that waited for it share.
+    refreshing: Mutex<Option<(Instant, ApiError)>>,
+    /// The sites that the view omits because their entry is unreadable.
+    unreadable: Mutex<BTreeSet<String>>,
     changes: watch::Sender<u64>,
 }
 
 /// The sites that are being served.
 #[must_use]
 pub fn live(node: &Node) -> Vec<Arc<Site>> {
-    rows(node).unwrap_or_default().values().filter_map(|row| row.live(node)).collect()
+    try_live(node).unwrap_or_default()
+}
+
+/// Like [`live`].
+///
+/// # Errors
+///
+/// Fails if the storage is unavailable.
+pub fn try_live(node: &Node) -> Result<Vec<Arc<Site>>, ApiError> {
+    Ok(rows(node)?.values().filter_map(|row| row.live(node)).collect())
 }
 
 /// The served site with this name.
@@ -146,7 +158,11 @@ impl Row {
 }
 
 pub(super) fn state(node: &Node, entry: &Entry) -> SiteState {
-    match account::tenant_of(entry).is_ok_and(|tenant| account::is_hosted(node, &tenant)) {
+    let has_tenant = |tenant| match entry.state() {
+        SiteState::Published => !account::is_removed(node, &tenant),
+        _ => account::is_hosted(node, &tenant),
+    };
+    match account::tenant_of(entry).is_ok_and(has_tenant) {
         true => entry.state(),
         false => SiteState::TenantRemoved,
     }
@@ -157,12 +173,29 @@ pub(super) fn status(node: &Node, name: &str, entry: &Entry) -> Status {
         name: name.to_owned(),
         state: state(node, entry),
         url: address::url(node, name, entry),
-        reason: entry.takedown.clone().filter(|reason| !reason.is_empty()),
+        reason: notice(node, name, entry),
         sequence: entry.sequence,
         releases: entry.releases.clone(),
         stored_bytes: entry.stored_bytes,
         served_bytes: served_bytes(node, name),
     }
+}
+
+/// Why a site was taken down, or what its owner should know about its address.
+fn notice(node: &Node, name: &str, entry: &Entry) -> Option<String> {
+    if entry.state() != SiteState::Published {
+        return entry.takedown.clone().filter(|reason| !reason.is_empty());
+    }
+    let old = entry.domain.as_ref()?;
+    let new = address::domain(node, &account::home(node, &account::tenant_of(entry).ok()?)?)?;
+    (*old != new).then(|| {
+        format!("{old} is no longer its domain; the next publish moves it to {name}.sites.{new}")
+    })
+}
+
+/// Whether a site exists although [`rows`] omits it.
+pub(super) fn is_unreadable(node: &Node, name: &str) -> bool {
+    lock(&node.state::<Catalog>().unreadable).contains(name)
 }
 
 /// All sites, in any state. Nothing is served from a view that cannot be refreshed.
@@ -172,9 +205,9 @@ pub(super) fn rows(node: &Node) -> Result<Rows, ApiError> {
 }
 
 /// Like [`rows`], but falls back to the previous view. Only for routing, not for serving.
-pub(super) fn last_known(node: &Node) -> Rows {
+pub(super) fn last_known(node: &Node) -> Option<Rows> {
     let previous = || node.state::<Catalog>().younger_than(Duration::MAX);
-    rows(node).ok().or_else(previous).unwrap_or_default()
+    rows(node).ok().or_else(previous)
 }
 
 /// Like [`rows`], including every change that has been announced.
@@ -198,12 +231,16 @@ pub(super) fn announce(node: &Node, name: &str, exists: bool) -> Result<(), ApiE
 fn refresh(node: &Node, age_max: Duration) -> Result<Rows, ApiError> {
     let catalog = node.state::<Catalog>();
     block_in_place(|| {
-        let _alone = catalog.refreshing.lock().unwrap_or_else(PoisonError::into_inner);
+        let (arrived, mut failure) = (Instant::now(), lock(&catalog.refreshing));
         if let Some(rows) = catalog.younger_than(age_max) {
             return Ok(rows);
         }
+        if let Some((_, error)) = failure.as_ref().filter(|(at, _)| *at > arrived) {
+            return Err(error.clone());
+        }
         let old = catalog.younger_than(Duration::MAX).unwrap_or_default();
-        let new = load(node, &old)?;
+        let new =
+            load(node, &old).inspect_err(|it| *failure = Some((Instant::now(), it.clone())))?;
         let view = Some((Arc::clone(&new), Instant::now()));
         *catalog.view.write().unwrap_or_else(PoisonError::into_inner) = view;
         if !old.values().map(|row| row.revision).eq(new.values().map(|row| row.revision)) {
@@ -220,7 +257,7 @@ impl Catalog {
     }
 }
 
-/// Reads the sites that changed. An unreadable one does not affect the others, and is retried.
+/// Reads the sites that changed. A corrupt one does not affect the others, and is retried.
 fn load(node: &Node, old: &Rows) -> Result<Rows, ApiError> {
     let Revisions { sites } = records::read(node, REVISIONS)?.unwrap_or_default();
     let unchanged = |name: &String| {
@@ -230,14 +267,35 @@ fn load(node: &Node, old: &Rows) -> Result<Rows, ApiError> {
     if !old.is_empty() && sites.keys().chain(old.keys()).all(|name| unchanged(name).is_some()) {
         return Ok(Arc::clone(old));
     }
-    let read = |name: &String| {
-        let warn = |error: &ApiError| tracing::warn!(site = name, %error, "cannot load a site");
-        let store = Store { node, name };
-        let entry = store.entry().inspect_err(warn).ok()??;
-        let site = Site::load(store, &entry).inspect_err(warn).ok().flatten().map(Arc::new);
-        let served_bytes = old.get(name).map(|it| Arc::clone(&it.served_bytes)).unwrap_or_default();
-        Some(Arc::new(Row { revision: sites.get(name).copied(), entry, site, served_bytes }))
-    };
-    let row = |name| unchanged(&name).cloned().or_else(|| read(&name)).map(|row| (name, row));
-    Ok(Arc::new(store::names(node)?.into_iter().filter_map(row).collect()))
+    let (mut rows, mut unreadable) = (BTreeMap::new(), BTreeSet::new());
+    for name in store::names(node)? {
+        if let Some(row) = unchanged(&name) {
+            rows.insert(name, Arc::clone(row));
+            continue;
+        }
+        let store = Store { node, name: &name };
+        let Some(found) = unless_corrupt(&name, store.entry())? else {
+            unreadable.insert(name);
+            continue;
+        };
+        let Some(entry) = found else { continue };
+        let site = unless_corrupt(&name, Site::load(store, &entry))?.flatten().map(Arc::new);
+        let served_bytes =
+            old.get(&name).map(|it| Arc::clone(&it.served_bytes)).unwrap_or_default();
+        let revision = sites.get(&name).copied();
+        rows.insert(name, Arc::new(Row { revision, entry, site, served_bytes }));
+    }
+    *lock(&node.state::<Catalog>().unreadable) = unreadable;
+    Ok(Arc::new(rows))
+}
+
+/// Returns an outage as an error, and any other failure to read a site as `None`.
+fn unless_corrupt<T>(site: &str, read: Result<T, ApiError>) -> Result<Option<T>, ApiError> {
+    match read {
+        Err(error) if error.id != Problem::HOST_STORAGE.id => {
+            tracing::warn!(site, %error, "cannot load a site");
+            Ok(None)
+        }
+        read => read.map(Some),
+    }
 }

@@ -54,6 +54,9 @@ fn find(node: &Node, request: &Parts) -> Result<Arc<Row>, StatusCode> {
     let host = host.split(':').next().unwrap_or_default().trim_end_matches('.');
     let (name, parent) = host.split_once('.').ok_or(StatusCode::NOT_FOUND)?;
     let rows = catalog::rows(node).map_err(|_| StatusCode::SERVICE_UNAVAILABLE)?;
+    if catalog::is_unreadable(node, name) {
+        return Err(StatusCode::SERVICE_UNAVAILABLE);
+    }
     let row = rows.get(name).filter(|row| address::is_below(&row.entry, parent));
     row.cloned().ok_or(StatusCode::NOT_FOUND)
 }
@@ -104,7 +107,8 @@ fn signed_root(node: &Node, site: &Site) -> Result<Response, StatusCode> {
 
 async fn block(node: &Node, site: &Site, cid: &str) -> Result<Response, StatusCode> {
     let cid = cid.parse().map_err(|_| StatusCode::BAD_REQUEST)?;
-    let bytes = site.block(node, &cid).await.ok_or(StatusCode::NOT_FOUND)?;
+    site.blocks.get(&cid).ok_or(StatusCode::NOT_FOUND)?;
+    let bytes = site.block(node, &cid).await.ok_or(StatusCode::SERVICE_UNAVAILABLE)?;
     let headers = [
         (header::CONTENT_TYPE, "application/vnd.ipld.raw"),
         (header::CONTENT_DISPOSITION, "attachment"),

@@ -14,6 +14,7 @@ use rhizome_ipfs::{Cid, Codec, Error, Limits, Selection, Walk};
 use rhizome_node::{Identity, Node, PeerStream};
 use serde_bytes::ByteBuf;
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 /// Serves one request.
 pub(crate) async fn serve(node: Node, stream: PeerStream) {
@@ -69,7 +70,11 @@ impl<'a> Change<'a> {
             let message = format!("the site name `{}` belongs to another tenant", store.name);
             return Err(ApiError::new(Problem::EXISTS, message));
         }
-        entry.domain = address::domain(store.node, &tenant.home).or(entry.domain);
+        rhizome_host::domains::ensure_loaded(store.node)?;
+        // A served address changes only when the owner publishes, and sees the warning.
+        if entry.releases.is_empty() || entry.domain.is_none() {
+            entry.domain = address::domain(store.node, &tenant.home).or(entry.domain);
+        }
         Ok(Self { store, tenant, old, entry })
     }
 
@@ -88,11 +93,18 @@ impl<'a> Change<'a> {
             }
             Action::Commit(release) => self.commit(*release)?,
             Action::Unpublish => {
-                let old = self.old.ok_or_else(|| name::unknown(store.name))?;
+                let old = self.old.take().ok_or_else(|| name::unknown(store.name))?;
                 self.entry = account::clear(store, &old)?;
             }
         }
-        Ok(Response::Status(catalog::status(store.node, store.name, &self.entry)))
+        let mut status = catalog::status(store.node, store.name, &self.entry);
+        if let Some(old) = self.old.filter(|old| old.domain.is_some() && !old.releases.is_empty())
+            && old.domain != self.entry.domain
+        {
+            let url = address::url(store.node, store.name, &old);
+            status.reason = url.map(|url| format!("the site has moved, and {url} no longer works"));
+        }
+        Ok(Response::Status(status))
     }
 
     fn begin(
@@ -116,9 +128,9 @@ impl<'a> Change<'a> {
         let mut retained = self.store.inventory(&self.entry)?;
         merge(&mut retained, &sizes)?;
         account::check(self.store, self.tenant, charge(&retained))?;
+        self.store.check_space(charge(&needed.iter().map(|cid| (*cid, sizes[cid])).collect()))?;
         if !dry_run {
-            let mut leftovers = needed.iter().filter(|cid| stored.contains(cid));
-            leftovers.try_for_each(|cid| self.store.remove(cid))?;
+            self.store.remove_all(needed.iter().filter(|cid| stored.contains(cid)))?;
             self.store.put(&block.cid, &block.bytes)?;
             self.entry.upload = Some(block.cid);
             self.save()?;
@@ -129,7 +141,9 @@ impl<'a> Change<'a> {
     fn put(&self, blocks: &[(Cid, ByteBuf)]) -> Result<(), ApiError> {
         self.entry.check_writable()?;
         let sizes = self.store.manifest(&self.entry.upload.ok_or_else(superseded)?)?;
-        blocks.iter().try_for_each(|(cid, bytes)| match sizes.get(cid) {
+        // Other uploads may have used the space since this one began.
+        self.store.check_space(blocks.iter().map(|(_, bytes)| bytes.len() as u64).sum())?;
+        self.store.each(blocks, |(cid, bytes)| match sizes.get(cid) {
             Some(size) if *size as usize == bytes.len() => self.store.put(cid, bytes),
             Some(_) => Err(unverified(format!("block {cid} has another size than declared"))),
             None => Err(superseded()),
@@ -153,11 +167,18 @@ impl<'a> Change<'a> {
         if let Some(cid) = sizes.keys().find(|cid| !available.contains(cid)) {
             return Err(missing(cid));
         }
-        let read = |cid: &Cid| {
-            let found = self.store.get(cid).map_err(|error| Error::Source(error.message))?;
-            found.ok_or(Error::Missing { cid: *cid })
+        let failure = OnceLock::new();
+        let read = |cid: &Cid| match self.store.get(cid) {
+            Ok(found) => found.ok_or(Error::Missing { cid: *cid }),
+            Err(error) => Err(Error::Source(failure.get_or_init(|| error).to_string())),
         };
-        check_dag(&read, release.root, &sizes)?;
+        // A storage error does not mean that the site is invalid.
+        check_dag(&read, release.root, &sizes)
+            .map_err(|it| failure.get().cloned().unwrap_or(it))?;
+        if self.entry.upload == Some(release.manifest) {
+            let domain = address::domain(self.store.node, &self.tenant.home);
+            self.entry.domain = domain.or(self.entry.domain.take());
+        }
         release.bytes = sizes.values().copied().map(u64::from).sum();
         release.published_ms = clock::now_ms();
         self.entry.commit(release)?;

@@ -1,6 +1,7 @@
 //! The current version of a served site, and the interface through which mirrors extend it.
 
 use super::account;
+use super::block_cache::BlockCache;
 use super::entry::Entry;
 use super::store::Store;
 use crate::unverified;
@@ -77,9 +78,29 @@ impl Site {
     /// Reads a block of this version from the host's storage.
     #[must_use]
     pub fn stored(&self, node: &Node, cid: &Cid) -> Option<Vec<u8>> {
-        self.blocks.get(cid)?;
-        let read = self.store(node).get(cid);
+        let read = self.try_stored(node, cid);
         read.inspect_err(|error| tracing::warn!(%error, "cannot read a site block")).ok()?
+    }
+
+    /// Like [`Self::stored`], for callers that act on a block's absence.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the host's storage does.
+    pub fn try_stored(&self, node: &Node, cid: &Cid) -> Result<Option<Vec<u8>>, ApiError> {
+        if !self.blocks.contains_key(cid) {
+            return Ok(None);
+        }
+        // The operating system caches a local disk.
+        let cache = node.storage().map(|_| node.state::<BlockCache>());
+        if let Some(bytes) = cache.and_then(|cache| cache.get(cid)) {
+            return Ok(Some(bytes.to_vec()));
+        }
+        let found = self.store(node).get(cid)?;
+        if let (Some(cache), Some(bytes)) = (cache, &found) {
+            cache.insert(*cid, bytes.as_slice().into());
+        }
+        Ok(found)
     }
 
     /// Reads a block of this version from the host's storage, or else from a mirror.

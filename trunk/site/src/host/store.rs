@@ -9,10 +9,14 @@ use rhizome_home::blocking::block_in_place;
 use rhizome_host::records;
 use rhizome_ipfs::{Cid, Codec};
 use rhizome_node::Node;
+use rhizome_node::hosted::FREE_BYTES_TAKEN_IN;
 use std::collections::BTreeSet;
 use std::io;
 
 const ENTRIES: &str = "sites/";
+
+/// Concurrent writes or deletions of one site in a bucket.
+const PARALLEL_REQUESTS: usize = 16;
 
 /// The names of all sites.
 pub(super) fn names(node: &Node) -> Result<Vec<String>, ApiError> {
@@ -45,7 +49,50 @@ impl Store<'_> {
         self.update(|now| (now.as_ref() == old).then(|| new.clone()).ok_or_else(superseded))?;
         let (manifests, blocks) = (new.manifests(), self.inventory(new)?);
         let is_garbage = |cid: &&Cid| !manifests.contains(cid) && !blocks.contains_key(cid);
-        self.cids()?.iter().filter(is_garbage).try_for_each(|cid| self.remove(cid))
+        self.remove_all(self.cids()?.iter().filter(is_garbage))
+    }
+
+    pub(super) fn remove_all<'a>(
+        self,
+        cids: impl Iterator<Item = &'a Cid>,
+    ) -> Result<(), ApiError> {
+        self.each(&cids.collect::<Vec<_>>(), |cid| self.remove(cid))
+    }
+
+    /// Makes a request for each item: in parallel in a bucket, where each waits for the network.
+    pub(super) fn each<T: Sync>(
+        self,
+        items: &[T],
+        request: impl Fn(&T) -> Result<(), ApiError> + Sync,
+    ) -> Result<(), ApiError> {
+        let request = &request;
+        if self.node.storage().is_none() || items.len() < 2 {
+            return items.iter().try_for_each(request);
+        }
+        std::thread::scope(|scope| {
+            let mut workers = Vec::new();
+            for share in items.chunks(items.len().div_ceil(PARALLEL_REQUESTS)) {
+                let work = move || share.iter().try_for_each(request);
+                let worker = std::thread::Builder::new().spawn_scoped(scope, work);
+                workers.push(worker.map_err(|it| ApiError::from_error(Problem::INTERNAL, &it))?);
+            }
+            workers.into_iter().try_for_each(|worker| {
+                worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+            })
+        })
+    }
+
+    /// Refuses to store `bytes` more if tenants would lack the disk space for their writes.
+    pub(super) fn check_space(self, bytes: u64) -> Result<(), ApiError> {
+        if bytes == 0 || self.node.storage().is_some() {
+            return Ok(());
+        }
+        let free = fs4::available_space(self.node.dir()).map_err(|error| failed(&error))?;
+        if free < bytes.saturating_add(FREE_BYTES_TAKEN_IN) {
+            let message = "the host's disk is too full for this site; ask its operator for space";
+            return Err(ApiError::new(Problem::DISK, message));
+        }
+        Ok(())
     }
 
     /// Deletes the entry, which frees the name.
@@ -108,5 +155,5 @@ impl Store<'_> {
 }
 
 fn failed(error: &io::Error) -> ApiError {
-    ApiError::new(Problem::of_unwritten(error), "the host's site storage failed").caused_by(error)
+    ApiError::new(records::problem_of(error), "the host's site storage failed").caused_by(error)
 }
