@@ -8,9 +8,11 @@ mod destination;
 mod manifest;
 mod restore;
 mod segments;
+mod shared;
 
 pub use destination::check_destination;
 pub use restore::restore;
+pub use shared::SharedData;
 
 use manifest::{DATA, Manifest};
 use rhizome_api::format::moment;
@@ -46,13 +48,30 @@ pub fn create(
     keep: Option<NonZeroUsize>,
     progress: Progress<'_>,
 ) -> Result<HostBackup, ApiError> {
+    create_with(dir, None, to, keep, progress)
+}
+
+/// Like [`create`]. A node of a host in a bucket needs `shared`.
+///
+/// # Errors
+///
+/// Also fails if the bucket cannot be read.
+pub fn create_with(
+    dir: &Path,
+    shared: Option<&dyn SharedData>,
+    to: &Path,
+    keep: Option<NonZeroUsize>,
+    progress: Progress<'_>,
+) -> Result<HostBackup, ApiError> {
     if !rhizome_home::is_host(dir) {
         let message = format!("{} is not the folder of a host", dir.display());
         return Err(ApiError::new(Problem::PRECONDITION, message).hint("pass its folder as --dir"));
     }
-    if rhizome_host::health::uses_bucket(dir) {
+    let uses_bucket = rhizome_host::health::uses_bucket(dir);
+    let shared = shared.filter(|_| uses_bucket);
+    if uses_bucket && shared.is_none() {
         let message = "cannot back up this host: its data is in a bucket, not in its folder";
-        let hint = "back up the bucket and the secret file; see docs/guide/scale-out.md";
+        let hint = "rhizome admin backup create --to FOLDER";
         return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
     }
     let to = &real_folder(to);
@@ -62,7 +81,11 @@ pub fn create(
     create_private_folder(to).map_err(failed("create", to))?;
     let _lock = lock(to)?;
     let staging = Staging::new(to)?;
-    let manifest = copy::host(dir, &staging.0.join(DATA), clock::now_ms(), progress)?;
+    let (data, now_ms) = (staging.0.join(DATA), clock::now_ms());
+    let manifest = match shared {
+        Some(shared) => shared::host(dir, shared, &data, now_ms, progress)?,
+        None => copy::host(dir, &data, now_ms, progress)?,
+    };
     manifest.write(&staging.0)?;
     verify(&staging.0, progress)?;
     let time = moment(manifest.created_ms).replace([':', 'Z'], "");

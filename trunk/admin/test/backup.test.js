@@ -143,5 +143,5 @@ test('a backup is complete and private, and a restore neither overwrites nor acc
     assert.deepEqual(await readdir(target.dir), ['run']);
   }
   await writeFile(join(host.dir, 'node-id'), '');
-  await assert.rejects(host.run('admin', 'backup', 'create', '--to', backups), { code: 6, stdout: /in a bucket/ });
+  await assert.rejects(host.run('admin', 'backup', 'create', '--to', backups), { stdout: /cannot read .*host-storage.json/ });
 });

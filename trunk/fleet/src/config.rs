@@ -1,12 +1,12 @@
 //! The storage file, which is all that a node needs, and the object that identifies the host.
 
 use data_encoding::HEXLOWER;
-use rhizome_bucket::{Bucket, S3Config, decode};
+use rhizome_bucket::{Bucket, Credentials, S3Config, decode};
 use rhizome_home::clock;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteArray;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 pub(crate) const STORAGE_FILE: &str = "host-storage.json";
@@ -17,6 +17,8 @@ pub(crate) const NODE_ID_FILE: &str = "node-id";
 pub(crate) const CLUSTER_KEY: &str = "cluster";
 
 const VERSION: u8 = 1;
+/// Written only with temporary credentials or a credentials file.
+const VERSION_CREDENTIALS: u8 = 2;
 const HEARTBEAT_MS: u64 = 10_000;
 const HEARTBEAT_MS_RANGE: std::ops::RangeInclusive<u64> = 100..=600_000;
 
@@ -27,8 +29,15 @@ pub(crate) struct StorageFile {
     pub bucket: String,
     pub endpoint: String,
     region: Option<String>,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     access_key_id: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
     secret_access_key: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    session_token: Option<String>,
+    /// Takes precedence over the three fields above.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    credentials_file: Option<PathBuf>,
     /// Encrypts every object; 64 hexadecimal digits.
     pub secret: String,
     heartbeat_ms: u64,
@@ -36,9 +45,16 @@ pub(crate) struct StorageFile {
 
 impl StorageFile {
     /// A file for `config`, with a new secret.
-    pub(crate) fn new(config: S3Config) -> Self {
+    pub(crate) fn new(config: S3Config, credentials: Credentials) -> Self {
+        let (version, session_token, credentials_file) = match credentials {
+            Credentials::Session(token) => (VERSION_CREDENTIALS, Some(token), None),
+            Credentials::File(path) => (VERSION_CREDENTIALS, None, Some(path)),
+            _ => (VERSION, None, None),
+        };
         Self {
-            version: VERSION,
+            version,
+            session_token,
+            credentials_file,
             bucket: config.url,
             endpoint: config.endpoint,
             region: config.region,
@@ -64,7 +80,7 @@ impl StorageFile {
 
     pub(crate) fn parse(bytes: &[u8]) -> io::Result<Self> {
         let fields: serde_json::Value = serde_json::from_slice(bytes)?;
-        if fields["version"] != VERSION {
+        if fields["version"] != VERSION && fields["version"] != VERSION_CREDENTIALS {
             return Err(io::Error::other(format!("unsupported version {}", fields["version"])));
         }
         let file: Self = serde_json::from_value(fields)?;
@@ -93,7 +109,12 @@ impl StorageFile {
             access_key_id: self.access_key_id.clone(),
             secret_access_key: self.secret_access_key.clone(),
         };
-        Ok(Bucket::new(config.connect().map_err(io::Error::other)?, secret.ok_or_else(invalid)?))
+        let credentials = match (self.credentials_file.clone(), self.session_token.clone()) {
+            (Some(path), _) => Credentials::File(path),
+            (None, token) => token.map_or(Credentials::Permanent, Credentials::Session),
+        };
+        let store = config.connect_with(&credentials).map_err(io::Error::other)?;
+        Ok(Bucket::new(store, secret.ok_or_else(invalid)?))
     }
 }
 

@@ -84,6 +84,7 @@ impl Fleet {
         let mut entries = Vec::new();
         self.bucket.get_each(&keys, &mut |at, bytes| {
             let entry = bytes.and_then(|bytes| decode::<Entry>(&bytes));
+            lock(&self.mirror).set_listed(&changed[at].name);
             entries.extend(log_failure("read a tenant", entry).map(|entry| (&changed[at], entry)));
             Ok(())
         })?;
@@ -102,7 +103,10 @@ impl Fleet {
 
     fn erase(&self, name: &str, entry: &Entry) -> io::Result<()> {
         for volume in &entry.erasing {
-            let claim = Ownership::read(&self.bucket, &volume_folder(volume))?.claim(&self.id)?;
+            // A volume whose head is missing must be erasable too.
+            let folder = volume_folder(volume);
+            Volume::create(&self.bucket, &folder, None)?;
+            let claim = Ownership::read(&self.bucket, &folder)?.claim(&self.id)?;
             claim.ok_or_else(|| io::Error::other("another node is erasing the tenant"))?.erase()?;
             let erased = |entry: &mut Entry| {
                 entry.erasing.remove(volume);

@@ -3,7 +3,7 @@
 use crate::mirror::volume_of;
 use crate::routing::{Request, server_name};
 use crate::{Fleet, lock, unavailable};
-use rhizome_api::ApiError;
+use rhizome_api::{ApiError, Problem};
 use rhizome_channel::SPACE_PREFIX;
 use rhizome_home::IdentityHome;
 use rhizome_home::blocking::block_in_place;
@@ -31,7 +31,15 @@ impl SharedStorage for Fleet {
         home: &IdentityHome,
         change: TenantChange<'_>,
     ) -> Result<IdentityHome, ApiError> {
-        tokio::task::block_in_place(|| self.change_tenant(node, home, change))
+        tokio::task::block_in_place(|| self.change_tenant(node, home, change)).inspect_err(
+            |error| {
+                // The write may have taken effect, so every node must read the directory again.
+                if error.id == Problem::HOST_STORAGE.id {
+                    self.signals.must_refresh.store(true, Ordering::Relaxed);
+                    self.signals.unannounced.fetch_add(1, Ordering::Relaxed);
+                }
+            },
+        )
     }
 
     fn save_notes(&self, tenant: &Identity) -> Result<(), ApiError> {

@@ -9,6 +9,7 @@
 mod config;
 mod directory;
 mod entry;
+mod export;
 mod heartbeat;
 mod hook;
 mod migrate;
@@ -17,12 +18,15 @@ mod mount;
 mod notes;
 mod operator;
 mod ownership;
+mod repair;
 mod routing;
 mod upkeep;
 
-pub use migrate::{Migrated, MigrationProgress, migrate};
+pub use export::{export, is_node_file};
+pub use migrate::{Migrated, MigrationProgress, migrate, migrate_with};
 pub use operator::{NodeStatus, StorageStatus, mark_restored, status};
-pub use rhizome_bucket::S3Config;
+pub use repair::{Repair, repair};
+pub use rhizome_bucket::{Credentials, S3Config};
 
 use config::{Cluster, NODE_ID_FILE, StorageFile};
 use rhizome_api::{ApiError, Problem};

@@ -9,7 +9,9 @@ use crate::mirror::{Mirror, UNUSED_FOLDER, entry_name, tenant_folders};
 use crate::notes::{self, Notes};
 use crate::{directory, unavailable};
 use rhizome_api::{ApiError, Problem};
-use rhizome_bucket::{Bucket, BucketRecords, Ownership, S3Config, Volume, encode, unique_name};
+use rhizome_bucket::{
+    Bucket, BucketRecords, Credentials, Ownership, S3Config, Volume, encode, unique_name,
+};
 use rhizome_home::{Home, IdentityHome, platform};
 use rhizome_host::handles::{INBOX_NOTE, inbox_key};
 use rhizome_node::{Node, PodError, PodOptions};
@@ -60,13 +62,28 @@ pub fn migrate(
     config: S3Config,
     report: &dyn Fn(MigrationProgress),
 ) -> Result<Migrated, ApiError> {
-    config.connect().map_err(|error| ApiError::from_error(Problem::INVALID, &error))?;
+    migrate_with(dir, config, Credentials::Permanent, report)
+}
+
+/// Like [`migrate`], also with a session token or the absolute path of a credentials file.
+///
+/// # Errors
+///
+/// Those of [`migrate`].
+pub fn migrate_with(
+    dir: &Path,
+    config: S3Config,
+    credentials: Credentials,
+    report: &dyn Fn(MigrationProgress),
+) -> Result<Migrated, ApiError> {
+    let file = StorageFile::new(config, credentials);
+    file.connect().map_err(|error| ApiError::from_error(Problem::INVALID, &error))?;
     rhizome_home::check_folder(dir)?;
     let runtime = tokio::runtime::Runtime::new().map_err(disk_error)?;
     let _lock = runtime.block_on(platform::claim(dir)).map_err(|it| PodError::Claim(it).told())?;
     let home = Home::open(dir)?;
     let is_switched = dir.join(NODE_ID_FILE).exists();
-    let file = storage_file(&home, config, is_switched)?;
+    let file = storage_file(&home, file, is_switched)?;
     let bucket = file.connect().map_err(unavailable)?;
     bucket.probe().map_err(unavailable)?;
     let transport = (*home.transport_key(rhizome_home::clock::random())?.secret()).into();
@@ -94,9 +111,13 @@ pub fn migrate(
     Ok(Migrated { progress, storage_file, unused_folder: dir.join(UNUSED_FOLDER) })
 }
 
-/// The storage file for `config`, with the secret of an earlier attempt.
-fn storage_file(home: &Home, config: S3Config, is_switched: bool) -> Result<StorageFile, ApiError> {
-    let (dir, mut file) = (home.dir(), StorageFile::new(config));
+/// Gives a new storage file the secret of an earlier attempt.
+fn storage_file(
+    home: &Home,
+    mut file: StorageFile,
+    is_switched: bool,
+) -> Result<StorageFile, ApiError> {
+    let dir = home.dir();
     if !rhizome_home::is_host(dir) && !home.identities()?.is_empty() {
         return Err(ApiError::new(Problem::PRECONDITION, "this pod is not a host"));
     }

@@ -30,6 +30,7 @@ pub(crate) struct Mirror {
 
 #[derive(Default)]
 struct Mirrored {
+    is_listed: bool,
     revision: u64,
     tag: Option<String>,
     /// The local folders, by their time of removal.
@@ -52,7 +53,7 @@ impl Mirror {
 
     /// Sets aside the tenants that the bucket does not know, as after a rollback.
     pub(crate) fn set_aside_unlisted(&mut self) -> io::Result<()> {
-        for (name, unlisted) in self.entries.extract_if(.., |_, known| known.revision == 0) {
+        for (name, unlisted) in self.entries.extract_if(.., |_, known| !known.is_listed) {
             tracing::warn!(
                 tenant = name,
                 "tenant is not in the bucket; moving it to unused-tenants/"
@@ -62,6 +63,11 @@ impl Mirror {
             }
         }
         Ok(())
+    }
+
+    /// Records that the bucket has an entry, even if it is unreadable.
+    pub(crate) fn set_listed(&mut self, name: &str) {
+        self.entries.entry(name.to_owned()).or_default().is_listed = true;
     }
 
     pub(crate) fn is_current(&self, object: &Listed) -> bool {
@@ -143,7 +149,7 @@ fn set_aside(home: &Home, folder: &IdentityHome) -> io::Result<()> {
     fs::rename(folder.dir(), if target.exists() { dated() } else { target.clone() })
 }
 
-fn install(home: &Home, folder: &IdentityHome, copy: &TenantCopy) -> io::Result<()> {
+pub(crate) fn install(home: &Home, folder: &IdentityHome, copy: &TenantCopy) -> io::Result<()> {
     let mut meta = IdentityMeta::default();
     copy.update(&mut meta);
     home.install(folder, &meta, &|draft| {

@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::io::{self, ErrorKind};
 
-const FILE: &str = "notes";
+pub(crate) const FILE: &str = "notes";
 const DRAFT: &str = "notes.new";
 
 /// The folders whose files are included, relative to the tenant's.

@@ -58,15 +58,7 @@ pub fn status(dir: &Path, storage_file: Option<&Path>) -> Result<Option<StorageS
 ///
 /// Fails if the host uses local disk, a node is running, or the bucket is unavailable.
 pub fn mark_restored(dir: &Path, storage_file: Option<&Path>) -> Result<u64, ApiError> {
-    let refused = |message: &str| {
-        ApiError::new(Problem::PRECONDITION, message).hint("rhizome admin storage status")
-    };
-    let file = StorageFile::find(dir, storage_file).map_err(unavailable)?;
-    let file = file.ok_or_else(|| refused("this host does not use a bucket"))?;
-    let (bucket, rollback) = (file.connect().map_err(unavailable)?, unique_name());
-    if nodes(&bucket, &file).map_err(unavailable)?.iter().any(|node| node.alive) {
-        return Err(refused("a node is running; stop all nodes before restoring the bucket"));
-    }
+    let (bucket, rollback) = (connect_stopped(dir, storage_file)?, unique_name());
     let mut tenants = 0;
     for object in bucket.list(directory::FOLDER).map_err(unavailable)? {
         let entry = directory::update(&bucket, &object.name, &|entry| {
@@ -76,6 +68,28 @@ pub fn mark_restored(dir: &Path, storage_file: Option<&Path>) -> Result<u64, Api
         tenants += u64::from(entry.live().is_some());
     }
     Ok(tenants)
+}
+
+/// The bucket of a host whose nodes are all stopped.
+pub(crate) fn connect_stopped(dir: &Path, storage_file: Option<&Path>) -> Result<Bucket, ApiError> {
+    let (bucket, file) = connect(dir, storage_file)?;
+    if nodes(&bucket, &file).map_err(unavailable)?.iter().any(|node| node.alive) {
+        return Err(refused("a node is running; stop all nodes first"));
+    }
+    Ok(bucket)
+}
+
+pub(crate) fn connect(
+    dir: &Path,
+    storage_file: Option<&Path>,
+) -> Result<(Bucket, StorageFile), ApiError> {
+    let file = StorageFile::find(dir, storage_file).map_err(unavailable)?;
+    let file = file.ok_or_else(|| refused("this host does not use a bucket"))?;
+    Ok((file.connect().map_err(unavailable)?, file))
+}
+
+pub(crate) fn refused(message: &str) -> ApiError {
+    ApiError::new(Problem::PRECONDITION, message).hint("rhizome admin storage status")
 }
 
 fn read_status(file: StorageFile) -> io::Result<StorageStatus> {

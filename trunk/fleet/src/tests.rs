@@ -47,6 +47,13 @@ fn version_1_is_read() {
 
     let text = include_str!("../fixtures/storage-v1.json");
     assert!(StorageFile::parse(text.as_bytes()).unwrap().connect().is_ok());
-    let newer = StorageFile::parse(text.replace(": 1,", ": 2,").as_bytes());
-    assert_eq!(newer.err().unwrap().to_string(), "unsupported version 2");
+    let newer = StorageFile::parse(text.replace(": 1,", ": 3,").as_bytes());
+    assert_eq!(newer.err().unwrap().to_string(), "unsupported version 3");
+}
+
+#[test]
+fn a_storage_file_of_version_2_is_read() {
+    let text = include_str!("../fixtures/storage-v2.json");
+    let file = StorageFile::parse(text.as_bytes()).unwrap();
+    assert_eq!(serde_json::to_string_pretty(&file).unwrap(), text.trim_end());
 }

@@ -33,6 +33,7 @@ struct Copier<'a> {
     from: &'a Path,
     to: &'a Path,
     manifest: Manifest,
+    is_excluded: &'a dyn Fn(&str) -> bool,
     bytes: u64,
     progress: Progress<'a>,
 }
@@ -49,8 +50,19 @@ pub(super) fn host(
     now_ms: u64,
     progress: Progress<'_>,
 ) -> Result<Manifest, ApiError> {
+    add_files(from, to, Manifest::new(now_ms), &|_| false, progress)
+}
+
+/// Copies the files that `manifest` does not list yet.
+pub(super) fn add_files(
+    from: &Path,
+    to: &Path,
+    manifest: Manifest,
+    is_excluded: &dyn Fn(&str) -> bool,
+    progress: Progress<'_>,
+) -> Result<Manifest, ApiError> {
     create_private_folder(to).map_err(failed("create", to))?;
-    let mut copier = Copier { from, to, manifest: Manifest::new(now_ms), bytes: 0, progress };
+    let mut copier = Copier { from, to, manifest, is_excluded, bytes: 0, progress };
     for _ in 0..PASSES_MAX {
         let before = copier.bytes;
         for name in names(from).map_err(failed("read", from))? {
@@ -67,7 +79,7 @@ pub(super) fn host(
 
 impl Copier<'_> {
     fn entry(&mut self, name: &str) -> Result<(), Failure> {
-        if is_skipped(name) || self.manifest.files.contains_key(name) {
+        if is_skipped(name) || self.manifest.files.contains_key(name) || (self.is_excluded)(name) {
             return Ok(());
         }
         if name.split('/').count() > DEPTH_MAX {
@@ -140,6 +152,7 @@ impl Copier<'_> {
     fn file(&mut self, name: &str) -> Result<(), Failure> {
         let mut source = File::open(self.from.join(name)).map_err(|it| self.failure(name, it))?;
         let copied = create_private(&self.to.join(name)).and_then(|mut target| {
+            super::destination::check_space(self.from, self.to, source.metadata()?.len())?;
             let entry = match is_journal(split(name).0) {
                 true => Entry::of(&mut segments::freeze(source)?, &mut target)?,
                 false => Entry::of(&mut source, &mut target)?,
@@ -183,7 +196,7 @@ fn is_journal(name: &str) -> bool {
     name.ends_with("/store/segments")
 }
 
-fn is_skipped(name: &str) -> bool {
+pub(super) fn is_skipped(name: &str) -> bool {
     let (parent, last) = split(name);
     let is_temporary = last.ends_with(".new") || last == "store.dropped";
     let is_rebuilt = parent.ends_with("/store") && SKIPPED_IN_STORE.contains(&last);

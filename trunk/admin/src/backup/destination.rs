@@ -1,11 +1,13 @@
-//! Detects an unplugged backup disk, whose mount point would otherwise fill the system disk.
+//! Keeps backups from filling the host's disk, for example below an unplugged disk's mount point.
 
 use super::{LOCK, backups_in};
 use rhizome_api::{ApiError, Problem};
+use rhizome_home::disk_space::FREE_BYTES_LOW;
 use rhizome_home::platform::real_folder;
 use rhizome_host::health::last_backup_in;
+use rhizome_store::has_room_for;
 use std::fs::File;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 /// Starts the name of an empty file in the host's folder, one for each destination. The host's
@@ -33,6 +35,16 @@ pub fn check_destination(dir: &Path, to: &Path) -> Result<(), ApiError> {
     );
     let hint = "connect the disk, or pass --new-folder to start again there";
     Err(ApiError::new(Problem::LOCAL_FILE, message).hint(hint))
+}
+
+/// Refuses to write `bytes` to `to` if the host in `dir` could run out of space. They may share a
+/// disk unless one of them has enough: device numbers do not show it, as with subvolumes.
+pub(super) fn check_space(dir: &Path, to: &Path, bytes: u64) -> io::Result<()> {
+    let needed = bytes.saturating_add(FREE_BYTES_LOW);
+    if has_room_for(dir, needed)? || has_room_for(to, needed)? {
+        return Ok(());
+    }
+    Err(io::Error::new(ErrorKind::StorageFull, "the backup would fill the disk; use another one"))
 }
 
 /// Best effort, because the operator may have only read access to the host's folder.
