@@ -16,6 +16,22 @@ pub(crate) fn create_private_dir(path: &Path) -> io::Result<()> {
     builder.create(path)
 }
 
+/// Creates a new private folder for the owner of the folder `like`.
+pub(crate) fn create_dir_like(path: &Path, like: &Path) -> io::Result<()> {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::DirBuilderExt;
+        std::fs::DirBuilder::new().mode(0o700).create(path)?;
+        let (user, group) = ordinary_owner(like).unzip();
+        std::os::unix::fs::lchown(path, user, group)
+    }
+    #[cfg(not(unix))]
+    {
+        let _ = like;
+        std::fs::create_dir(path)
+    }
+}
+
 /// Creates a temporary folder in `place`, for its owner alone.
 pub(crate) fn private_temp_dir(place: &Path, prefix: &str) -> io::Result<tempfile::TempDir> {
     let mut builder = tempfile::Builder::new();

@@ -1,5 +1,6 @@
 //! `rhizome serve setup`: checks a server, then configures and starts a host on it.
 
+mod backups;
 mod checks;
 mod plan;
 mod systemd;
@@ -86,6 +87,8 @@ pub(crate) struct SetupArgs {
     /// Folder for the systemd unit.
     #[arg(long, value_name = "FOLDER", default_value = "/etc/systemd/system")]
     unit_dir: PathBuf,
+    #[command(flatten)]
+    backups: backups::BackupArgs,
 }
 
 /// Runs the command.
@@ -100,22 +103,26 @@ pub(super) async fn perform(command: ServeCommand, context: &Context) -> Result<
     let unit = (!args.no_service).then(|| systemd::Unit::new(&context.dir, &args.unit_dir));
     let unit = unit.transpose()?;
     let checks = checks::run(&plan, &old, unit.as_ref(), &context).await?;
+    let backups = backups::Schedule::new(&args, &context.dir)?;
     let proxy = plan.proxy_config();
     let mut data = json!({
         "dry_run": args.dry_run, "dir": context.dir.to_string_lossy(), "domain": plan.domain,
         "checks": checks, "settings": plan.settings, "unit": unit, "proxy_config": proxy,
-        "invitation": null,
+        "invitation": null, "backups": backups,
     });
     let mut text = proxy.unwrap_or_default();
     if args.dry_run {
         text += &plan.describe(&edit::file(&context.dir));
         text.extend(unit.map(|unit| format!("\n# {}\n{}", unit.file, unit.text)));
+        text += &backups.describe_units();
+        text += &backups.summary();
         context.show_local(METHOD, &data, &[], &text);
         context.say("Dry run: nothing was changed.");
         return Ok(Exit::Ok);
     }
     prompt::confirm(&context, &plan.question(&context.dir)).await?;
     let client = start(&plan, unit.as_ref(), &context).await?;
+    backups.install(&context.dir)?;
     let request = AddDomainRequest { name: plan.domain.clone() };
     let (domain, _) = client.call::<DomainAdd>(&request).await?;
     if domain.certificate.is_some() {
@@ -123,6 +130,7 @@ pub(super) async fn perform(command: ServeCommand, context: &Context) -> Result<
         await_certificate(&client, &plan.domain).await?;
     }
     text += &format!("The host is running for {}.\n", plan.domain);
+    text += &backups.summary();
     if domain.tenants == 0 {
         let first =
             first_invitation(&client, &plan.domain, args.quota, context.data.now_ms).await?;

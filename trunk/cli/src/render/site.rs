@@ -36,6 +36,7 @@ pub(crate) fn published(answer: &SitePublished, look: &Look) -> String {
 fn details(answer: &SitePublished, upload_label: &str) -> String {
     let (sent, all) = (count(answer.uploaded_blocks), counted(answer.blocks, "block", "blocks"));
     field("Address", address(&answer.site))
+        + &field("Warning", answer.site.reason.as_deref().unwrap_or_default())
         + &field(upload_label, &format!("{sent} of {all} ({})", bytes(answer.uploaded_bytes)))
         + &skipped(&answer.skipped)
         + &field("Root", &answer.root)

@@ -1,5 +1,6 @@
 //! `rhizome admin backup`. The work happens in this process, so the host need not be running.
 
+use crate::config::{PodConfig, edit};
 use crate::context::Context;
 use crate::format::{bytes, counted, moment};
 use crate::progress::Progress;
@@ -11,8 +12,8 @@ use rhizome_api::{AdminBackupRecord, ApiError, Problem, word};
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 
-const ROLLED_BACK: &str = "invitations, quotas and removals are as they were at the backup; never \
-    start the old host again, because both have the same keys";
+const ROLLED_BACK: &str = "invitations, quotas, removals and sites are as they were at the \
+    backup; never start the old host again, because both have the same keys";
 
 /// The verbs of `admin backup`.
 #[derive(Clone, Debug, Subcommand)]
@@ -60,11 +61,38 @@ impl HostBackupCommand {
                 if !new_folder {
                     backup::check_destination(dir, to)?;
                 }
-                backup::create(dir, to, *keep, progress)
+                backup::create_with(dir, Some(&Bucket { dir }), to, *keep, progress)
             }
             Self::Verify { backup } => backup::verify(backup, progress),
-            Self::Restore { backup } => backup::restore(backup, dir, progress),
+            Self::Restore { backup } => {
+                let restored = backup::restore(backup, dir, progress)?;
+                // The backup of a host in a bucket becomes a host on local disk.
+                if PodConfig::of_file(&edit::file(dir)).is_ok_and(|it| it.storage_file.is_some()) {
+                    edit::store(dir, "storage_file", None)?;
+                }
+                Ok(restored)
+            }
         }
+    }
+}
+
+/// The bucket of the node in `dir`.
+struct Bucket<'a> {
+    dir: &'a Path,
+}
+
+impl backup::SharedData for Bucket<'_> {
+    fn export(
+        &self,
+        target: &Path,
+        reserve: &dyn Fn(u64) -> std::io::Result<()>,
+    ) -> Result<(), ApiError> {
+        let file = PodConfig::of_surroundings(self.dir)?.storage_file;
+        rhizome_fleet::export(self.dir, file.as_deref(), target, reserve)
+    }
+
+    fn replaces(&self, name: &str) -> bool {
+        rhizome_fleet::is_node_file(self.dir, name)
     }
 }
 

@@ -10,7 +10,8 @@ use clap::Subcommand;
 use rhizome_api::domain::{
     AddDomainRequest, Domain, DomainCertificate, DomainsAnswer, RemoveDomainRequest,
 };
-use rhizome_api::{ApiError, DomainAdd, DomainList, DomainRemove, Empty, Method};
+use rhizome_api::site::Site;
+use rhizome_api::{AdminSiteList, ApiError, DomainAdd, DomainList, DomainRemove, Empty, Method};
 
 /// The verbs of `admin domain`.
 #[derive(Debug, Subcommand)]
@@ -61,14 +62,27 @@ pub(super) async fn perform(command: DomainCommand, context: &Context) -> Result
         }
         DomainCommand::Remove { name, force } => {
             if force {
-                let question = format!("Remove {name}? Its handles and phone app stop working.");
+                let question =
+                    format!("Remove {name}? Its handles and phone app stop, and sites move.");
                 prompt::confirm(context, &question).await?;
             }
             let removed = |it: &Domain, look: &Look| done(&format!("Removed {}.", it.name), look);
-            context.answer::<DomainRemove>(&RemoveDomainRequest { name, force }, removed).await?;
+            let (client, request) = (context.client().await?, RemoveDomainRequest { name, force });
+            let sites = client.call::<AdminSiteList>(&Empty {}).await?.0.sites;
+            let (domain, mut warnings) = client.call::<DomainRemove>(&request).await?;
+            warnings.extend(sites.iter().filter_map(|site| moving(site, &domain.name)));
+            context.show::<DomainRemove>(&domain, &warnings, removed);
         }
     }
     Ok(())
+}
+
+/// The warning for a site that is served below a removed domain.
+fn moving(site: &Site, domain: &str) -> Option<String> {
+    let url = site.url.as_ref().filter(|_| site.root.is_some())?;
+    let host = url.split_once("://")?.1.split(':').next()?;
+    (host == format!("{}.sites.{domain}", site.name))
+        .then(|| format!("{url} moves to the default domain when its owner next publishes it"))
 }
 
 fn listing(answer: &DomainsAnswer, look: &Look) -> String {

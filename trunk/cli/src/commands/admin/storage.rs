@@ -8,24 +8,36 @@ use crate::table::Table;
 use crate::{platform, prompt, render};
 use clap::{Args, Subcommand};
 use rhizome_api::{ApiError, Exit, Problem};
-use rhizome_fleet::{MigrationProgress, S3Config, StorageStatus};
+use rhizome_fleet::{Credentials, MigrationProgress, S3Config, StorageStatus};
 use serde_json::json;
+use std::path::PathBuf;
 
 const MIGRATE: &str = "admin.storage.migrate";
 const STATUS: &str = "admin.storage.status";
 const RESTORED: &str = "admin.storage.restored";
+const REPAIR: &str = "admin.storage.repair";
+
+const EXPIRING: &str = "the host loses its bucket when the session token expires; set \
+    credentials_file in the storage file to a file that you keep renewed";
 
 /// The verbs of `admin storage`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum StorageCommand {
     /// Move a stopped host to a bucket, or create a new host in one.
     ///
-    /// Reads AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Run it again to resume.
+    /// Reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN. Run it again to
+    /// resume.
     Migrate(MigrateArgs),
     /// Show where tenants are stored, and which nodes serve them.
     Status,
     /// After restoring the bucket from a backup, make tenants check for lost writes.
     Restored,
+    /// Repair tenants whose log in the bucket has a gap; all nodes must be stopped.
+    Repair {
+        /// Tenant ids [default: all].
+        #[arg(value_name = "TENANT")]
+        tenants: Vec<String>,
+    },
 }
 
 /// Flags of `admin storage migrate`.
@@ -39,6 +51,9 @@ pub(crate) struct MigrateArgs {
     /// The bucket's region [default: us-east-1].
     #[arg(long)]
     region: Option<String>,
+    /// Read the credentials from this file for every request, so that they can be renewed.
+    #[arg(long, value_name = "FILE")]
+    credentials: Option<PathBuf>,
 }
 
 impl StorageCommand {
@@ -48,6 +63,7 @@ impl StorageCommand {
             Self::Migrate(_) => MIGRATE,
             Self::Status => STATUS,
             Self::Restored => RESTORED,
+            Self::Repair { .. } => REPAIR,
         }
     }
 }
@@ -56,6 +72,7 @@ pub(super) async fn perform(command: StorageCommand, context: &Context) -> Resul
     let (dir, file) = (context.dir.clone(), PodConfig::of_surroundings(&context.dir)?.storage_file);
     match command {
         StorageCommand::Migrate(args) => migrate(args, context).await?,
+        StorageCommand::Repair { tenants } => return repair(tenants, file, context).await,
         StorageCommand::Status => {
             let status = on_thread(move || rhizome_fleet::status(&dir, file.as_deref())).await?;
             let local =
@@ -80,18 +97,65 @@ pub(super) async fn perform(command: StorageCommand, context: &Context) -> Resul
     Ok(Exit::Ok)
 }
 
+async fn repair(
+    tenants: Vec<String>,
+    file: Option<PathBuf>,
+    context: &Context,
+) -> Result<Exit, ApiError> {
+    let (dir, bar) = (context.dir.clone(), Progress::new(context, "Checking tenants"));
+    let work = on_thread(move || {
+        let report = |done, all| bar.set(done, Some(all), 0);
+        let repairs = rhizome_fleet::repair(&dir, file.as_deref(), &tenants, &report);
+        bar.finish();
+        repairs
+    });
+    let (repairs, mut text) = (work.await?, String::new());
+    for rhizome_fleet::Repair { tenant, damage, repaired, .. } in &repairs {
+        text += &match repaired {
+            true => format!(
+                "Repaired {tenant}: {damage}. Its changes are confirmed again once all its \
+                 devices have connected.\n"
+            ),
+            false => format!(
+                "Cannot repair {tenant}: {damage}. Restore that object, or invite the tenant \
+                 again after: rhizome admin tenant remove {tenant} --now\n"
+            ),
+        };
+    }
+    if repairs.is_empty() {
+        text = render::done("No log has a gap.", &context.data);
+    }
+    context.show_local(REPAIR, &json!({ "tenants": repairs }), &[], &text);
+    Ok(if repairs.iter().all(|it| it.repaired) { Exit::Ok } else { Exit::Partial })
+}
+
+impl MigrateArgs {
+    fn access(&self) -> Result<(S3Config, Credentials), ApiError> {
+        let mut config = S3Config {
+            url: self.bucket.clone(),
+            endpoint: self.endpoint.clone(),
+            region: self.region.clone(),
+            ..S3Config::default()
+        };
+        if let Some(file) = &self.credentials {
+            // Links stay unresolved, because a secret store renews a file by changing them.
+            let failed = |error: std::io::Error| ApiError::from_error(Problem::LOCAL_FILE, &error);
+            return Ok((config, Credentials::File(std::path::absolute(file).map_err(failed)?)));
+        }
+        let variable = |name: &str| {
+            let missing = |_| ApiError::new(Problem::USAGE, format!("set {name} for the bucket"));
+            std::env::var(name).map_err(missing)
+        };
+        config.access_key_id = variable("AWS_ACCESS_KEY_ID")?;
+        config.secret_access_key = variable("AWS_SECRET_ACCESS_KEY")?;
+        let token = variable("AWS_SESSION_TOKEN").ok().filter(|token| !token.is_empty());
+        Ok((config, token.map_or(Credentials::Permanent, Credentials::Session)))
+    }
+}
+
 async fn migrate(args: MigrateArgs, context: &Context) -> Result<(), ApiError> {
-    let credential = |name: &str| {
-        let missing = |_| ApiError::new(Problem::USAGE, format!("set {name} for the bucket"));
-        std::env::var(name).map_err(missing)
-    };
-    let config = S3Config {
-        url: args.bucket.clone(),
-        endpoint: args.endpoint,
-        region: args.region,
-        access_key_id: credential("AWS_ACCESS_KEY_ID")?,
-        secret_access_key: credential("AWS_SECRET_ACCESS_KEY")?,
-    };
+    let (config, credentials) = args.access()?;
+    let expiring = matches!(credentials, Credentials::Session(_)).then(|| EXPIRING.to_owned());
     if context.running_client().await?.is_some() {
         let error = ApiError::new(Problem::DIR_BUSY, "cannot migrate while the host is running");
         return Err(error.hint("stop its service, or run rhizome stop"));
@@ -99,13 +163,14 @@ async fn migrate(args: MigrateArgs, context: &Context) -> Result<(), ApiError> {
     // The host could not read the files that root would leave in its folder.
     if platform::would_take_over(&context.dir.join("identities")) {
         let message = "cannot migrate: the host's folder belongs to another user";
-        let hint = "run this as that user: sudo -E -u USER rhizome …";
+        let hint = "run this as that user: sudo -u USER \
+            --preserve-env=AWS_ACCESS_KEY_ID,AWS_SECRET_ACCESS_KEY,AWS_SESSION_TOKEN rhizome …";
         return Err(ApiError::new(Problem::LOCAL_FILE, message).hint(hint));
     }
     let (dir, bar) = (context.dir.clone(), Progress::new(context, "Copying tenants"));
     let migration = on_thread(move || {
         let report = |it: MigrationProgress| bar.set(it.copied, Some(it.tenants), it.bytes);
-        let migrated = rhizome_fleet::migrate(&dir, config, &report);
+        let migrated = rhizome_fleet::migrate_with(&dir, config, credentials, &report);
         bar.finish();
         migrated
     });
@@ -121,7 +186,8 @@ async fn migrate(args: MigrateArgs, context: &Context) -> Result<(), ApiError> {
     }
     let file = migrated.storage_file.display();
     let warning = format!("back up {file}: the bucket cannot be read without it");
-    context.show_local(MIGRATE, &migrated, &[warning], &text);
+    let warnings: Vec<_> = [warning].into_iter().chain(expiring).collect();
+    context.show_local(MIGRATE, &migrated, &warnings, &text);
     context.next_steps(&[("rhizome run --host", "start a node; each needs a copy of that file")]);
     Ok(())
 }

@@ -33,7 +33,7 @@ impl Unit {
             include_str!("rhizome-peer.service"),
             program = quote(&program).map_err(failed)?,
             argument = folder.replace('$', "$$"),
-            user = platform::ordinary_owner(&dir).map_or(USER.into(), |(user, _)| user.to_string()),
+            user = user_of(&dir),
             folder = folder,
         );
         Ok(Self { file: unit_dir.join(NAME).display().to_string(), text, dir, program })
@@ -80,16 +80,23 @@ impl Unit {
             command.env_clear().arg("--dir").arg(&self.dir).arg("config");
             run(command.args([if value.is_some() { "set" } else { "unset" }, key]).args(value))?;
         }
-        let draft = format!("{}.new", self.file);
-        let written = fs::write(&draft, &self.text).and_then(|()| fs::rename(&draft, &self.file));
-        written.map_err(|error| {
-            let message = format!("cannot write {}", self.file);
-            ApiError::new(Problem::LOCAL_FILE, message).caused_by(&error)
-        })?;
+        write_unit(&self.file, &self.text)?;
         systemctl(&["daemon-reload"])?;
         systemctl(&["enable", NAME])?;
         systemctl(&["restart", NAME]).map_err(|error| error.hint(SHOW_LOG))
     }
+}
+
+/// The user of the services for the host in `dir`.
+pub(super) fn user_of(dir: &Path) -> String {
+    platform::ordinary_owner(dir).map_or(USER.into(), |(user, _)| user.to_string())
+}
+
+pub(super) fn write_unit(file: &str, text: &str) -> Result<(), ApiError> {
+    let draft = format!("{file}.new");
+    fs::write(&draft, text).and_then(|()| fs::rename(&draft, file)).map_err(|error| {
+        ApiError::new(Problem::LOCAL_FILE, format!("cannot write {file}")).caused_by(&error)
+    })
 }
 
 /// Runs a program and returns its output.
@@ -103,6 +110,6 @@ pub(super) fn run(command: &mut Command) -> Result<String, ApiError> {
     }
 }
 
-fn systemctl(arguments: &[&str]) -> Result<(), ApiError> {
+pub(super) fn systemctl(arguments: &[&str]) -> Result<(), ApiError> {
     run(Command::new("systemctl").args(arguments)).map(drop)
 }
