@@ -120,7 +120,7 @@ impl Replica {
     }
 }
 
-fn unreadable(error: ReplicaError) -> ApiError {
+pub(crate) fn unreadable(error: ReplicaError) -> ApiError {
     refused(&EngineError::from(error).into())
 }
 

@@ -2,7 +2,7 @@
 
 use crate::browser::Browser;
 use crate::context::BrowserContext;
-use crate::spaces;
+use crate::{account, spaces};
 use futures_util::FutureExt;
 use rhizome_api::{self as api, ApiError, Envelope, Method, Problem, policy, schema_name};
 use rhizome_handlers::{BoxFuture, Context, Events, Handler, Registry, StreamHandler};
@@ -124,6 +124,9 @@ async fn browser_method(
 ) -> Result<String, ApiError> {
     if let Some(outcome) = spaces::private_method(browser, method, request).await {
         return Ok(success(method, outcome?.to_string()));
+    }
+    if let Some(verb) = method.strip_prefix("account.") {
+        return Ok(success(method, account::method(browser, verb, request).await?.to_string()));
     }
     let data = browser.with(|replica, clock| {
         Ok(match method {

@@ -6,6 +6,7 @@
 //! [`rhizome_store::Disk`]) through `host`, and polls the futures. Promises, listener callbacks and
 //! the location of the files are left to `sdk/js`.
 
+mod account;
 mod attachments;
 mod browser;
 mod context;

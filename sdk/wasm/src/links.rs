@@ -11,6 +11,7 @@ use rhizome_channel::{
 use rhizome_engine::Work;
 use rhizome_identity::{ControlState, DeviceId};
 use rhizome_replica::{Effect, Input, Message};
+use rhizome_signup::relay::RELAY_STREAM;
 use rhizome_space::Presence;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -61,7 +62,8 @@ impl Links {
         self.last
     }
 
-    fn to(&self, device: &DeviceId) -> Option<LinkId> {
+    /// The established connection to a device.
+    pub fn to(&self, device: &DeviceId) -> Option<LinkId> {
         let is_it = |stage: &Stage| matches!(stage, Stage::Open(one) if one.peer() == *device);
         self.stages.iter().find(|(_, stage)| is_it(stage)).map(|(link, _)| *link)
     }
@@ -120,13 +122,23 @@ impl Links {
 
     /// Sends a message to a device, if it is connected.
     pub fn say(&mut self, device: &DeviceId, message: &Message) {
-        let Some(link) = self.to(device) else { return };
-        let Some(Stage::Open(channel)) = self.stages.get_mut(&link) else { return };
         // One that is too long is never made; without it the other side only asks again.
         let Ok(frame) = message.to_bytes() else { return };
         let is_reach = matches!(message, Message::Reach { .. });
         let stream = if is_reach { REACH_STREAM } else { SESSION_STREAM };
-        let Ok(sealed) = channel.seal(stream, &frame) else { return };
+        self.send_frame(device, stream, &frame);
+    }
+
+    /// Has JavaScript store and dial an address of a device.
+    pub fn add_address(&mut self, device: &str, address: &str) {
+        self.addresses.push((device.to_owned(), address.to_owned()));
+    }
+
+    /// Sends a frame to a device, if it is connected.
+    pub fn send_frame(&mut self, device: &DeviceId, stream: u8, frame: &[u8]) {
+        let Some(link) = self.to(device) else { return };
+        let Some(Stage::Open(channel)) = self.stages.get_mut(&link) else { return };
+        let Ok(sealed) = channel.seal(stream, frame) else { return };
         self.outgoing.extend(sealed.into_iter().map(|bytes| Outgoing::Say(link, bytes)));
     }
 }
@@ -215,6 +227,10 @@ impl Replica {
             }
             Ok(Some((PRESENCE_STREAM, frame))) => {
                 self.receive_presence(clock().now_ms, device, &frame);
+                return Ok(());
+            }
+            Ok(Some((RELAY_STREAM, frame))) => {
+                self.receive_relayed(clock, device, &frame);
                 return Ok(());
             }
             Ok(Some(_)) => return Ok(()),

@@ -2,6 +2,7 @@
 
 use crate::replica::Replica;
 use rhizome_engine::{Opened, device_name};
+use rhizome_identity::Capability;
 use rhizome_replica::LogStatus;
 use serde_json::{Value as Json, json};
 
@@ -21,6 +22,7 @@ impl Replica {
                 "name": device_name(replica, &id),
                 "kind": device.certificate.body().kind,
                 "this": id == self.device(),
+                "admin": device.certificate.may(Capability::Admin),
                 "trusted": device.holds_keys(),
                 "connected": is_direct || relayed.contains_key(&id),
             })
@@ -32,6 +34,8 @@ impl Replica {
         json!({
             "identity": self.identity().to_string(),
             "devices": devices.collect::<Json>(),
+            "recoverable": self.is_recoverable(),
+            "may_release": self.is_admin() && self.is_hosted(),
             "events": status.logs.iter().map(|log| log.held).sum::<u64>(),
             "quarantined": status.logs.iter().map(|log| log.quarantined).sum::<u64>(),
             "applied": status.applied.i,

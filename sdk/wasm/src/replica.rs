@@ -1,5 +1,6 @@
 //! One device: its keys, its log, its documents, and who listens to them.
 
+use crate::account::Account;
 use crate::attachments::Transfers;
 use crate::damage::Damage;
 use crate::durability::Here;
@@ -81,6 +82,7 @@ pub struct Replica {
     pub(crate) saved: Saving,
     pub(crate) watches: Watches,
     pub(crate) views: Views,
+    pub(crate) account: Account,
     pub(crate) spaces: Spaces,
     pub(crate) indexing: Indexing,
     pub(crate) links: Links,
@@ -147,6 +149,7 @@ impl Replica {
             saved,
             watches,
             views: Views::default(),
+            account: Account::new(file.kit),
             spaces: Spaces::default(),
             indexing,
             links: Links::default(),

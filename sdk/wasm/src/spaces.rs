@@ -31,7 +31,7 @@ use rhizome_space::{KEYRING_APP, Presence};
 use serde_json::Value as Json;
 use std::sync::Arc;
 
-type Outcome = Result<Json, ApiError>;
+pub(crate) type Outcome = Result<Json, ApiError>;
 
 /// The state that spaces keep in memory.
 #[derive(Default)]
@@ -107,6 +107,9 @@ impl Browser {
                 self.with(|replica, clock| replica.rewrap_rescue_keys(clock, &key_file))??;
             }
             "voter.respond" => return self.with(|it, clock| it.respond(clock, &arguments))?,
+            _ if let Some(verb) = name.strip_prefix("account.") => {
+                return self.with(|it, clock| it.account_step(clock, verb, &arguments))?;
+            }
             _ => return self.with(|it, clock| it.presence_step(clock, name, &arguments))?,
         }
         Ok(Json::Null)
@@ -130,18 +133,18 @@ impl Browser {
     }
 }
 
-fn text(json: &Json) -> Result<&str, ApiError> {
+pub(crate) fn text(json: &Json) -> Result<&str, ApiError> {
     json.as_str().ok_or_else(invalid)
 }
 
-fn hex(bytes: &[u8]) -> Json {
+pub(crate) fn hex(bytes: &[u8]) -> Json {
     HEXLOWER.encode(bytes).into()
 }
 
-fn unhex(json: &Json) -> Result<Vec<u8>, ApiError> {
+pub(crate) fn unhex(json: &Json) -> Result<Vec<u8>, ApiError> {
     HEXLOWER.decode(text(json)?.as_bytes()).map_err(|_| invalid())
 }
 
-fn invalid() -> ApiError {
-    ApiError::new(Problem::INVALID, "a space operation has a missing or invalid argument")
+pub(crate) fn invalid() -> ApiError {
+    ApiError::new(Problem::INVALID, "the operation has a missing or invalid argument")
 }

@@ -475,6 +475,7 @@ pub const TABLE: &[Row] = &[
             "trunk/reduce",
             "trunk/handlers",
             "trunk/request",
+            "trunk/signup",
             "trunk/space",
         ],
     ),
