@@ -46,7 +46,5 @@ test('an ARM64 pod links, syncs through a host and survives a kill', async (t) =
   await sync(arm);
   assert.equal(readFileSync(join(here, 'reply.txt'), 'utf8'), 'reply');
   assert.equal((await native.run('data', 'get', 'notes/arm')).document.fields.text, 'Grüße');
-  const { hash } = await native.run('data', 'hash');
-  assert.ok(hash);
-  assert.equal((await arm.run('data', 'hash')).hash, hash);
+  assert.deepEqual(await arm.run('data', 'hash'), await native.run('data', 'hash'));
 });
