@@ -1,7 +1,14 @@
 //! One ACME certificate per name: stored as a record, and cached for TLS handshakes.
 
 mod acme;
+mod allowance;
 pub(crate) mod record;
+mod sites;
+mod transport;
+
+pub use sites::{
+    SiteOwner, allows_on_demand, covers, set_site_owner, site_problem, want_site_certificate,
+};
 
 use crate::{reconcile, records};
 use record::{Certificate, Challenge, Issued, LEASE_MS};
@@ -14,13 +21,13 @@ use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 /// The purpose of a domain's own certificate.
 pub const FOR_DOMAIN: &str = "domain";
 
-const PREFIX: &str = "certificates/";
+pub(crate) const PREFIX: &str = "certificates/";
 
 /// An order ends well before its lease.
 const ORDER_TIMEOUT: Duration = Duration::from_millis(LEASE_MS * 3 / 4);
@@ -33,6 +40,7 @@ pub(crate) struct Certificates {
     cache: Mutex<BTreeMap<String, Cached>>,
     /// Held while the ACME account is read or created.
     registering: tokio::sync::Mutex<()>,
+    site_owner: OnceLock<SiteOwner>,
 }
 
 struct Cached {
@@ -68,34 +76,45 @@ pub fn drop_certificate(node: &Node, name: &str) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// The state of every registered name. Empty without ACME.
+/// The state of every name that needs a certificate. Empty without ACME.
 ///
 /// # Errors
 ///
 /// Fails if the records cannot be listed.
 pub fn certificates(node: &Node) -> Result<Vec<DomainCertificate>, ApiError> {
-    let Some(directory) = &node.settings().acme_directory else { return Ok(Vec::new()) };
-    let describe = |(name, record): (String, Arc<Certificate>)| DomainCertificate {
-        name,
-        purpose: record.purpose.clone(),
-        expires_ms: record.issued.as_ref().map(|issued| issued.expires_ms),
-        next_attempt_ms: Some(record.due_ms(directory, clock::now_ms())).filter(|due| *due > 0),
-        last_error: record.last_error.clone(),
-    };
-    Ok(refresh(node)?.into_iter().map(describe).collect())
+    let needed = refresh(node)?.into_iter().filter(|(_, record)| !record.unused);
+    Ok(needed.map(|(name, record)| describe(node, &name, &record)).collect())
 }
 
 /// The certificate for a TLS server name. Does no IO.
 #[must_use]
 pub fn resolve(node: &Node, name: &str) -> Option<Arc<CertifiedKey>> {
-    cache(node).get(name)?.key.clone()
+    let cache = cache(node);
+    let Cached { record, key } = cache.get(name)?;
+    // An expired leftover must not hide a wildcard in `tls_cert`.
+    let is_expired = |issued: &Issued| issued.expires_ms <= clock::now_ms();
+    key.clone().filter(|_| !(record.unused && record.issued.as_ref().is_some_and(is_expired)))
 }
 
 /// The response to a pending HTTP-01 challenge, whichever node started the order.
 #[must_use]
 pub fn challenge_response(node: &Node, name: &str, token: &str) -> Option<String> {
-    let record: Certificate = records::read(node, &record_key(name).ok()?).ok()??;
-    record.challenge.filter(|challenge| challenge.token == token).map(|it| it.response)
+    try_challenge_response(node, name, token).ok()?
+}
+
+/// Like [`challenge_response`].
+///
+/// # Errors
+///
+/// Fails if the storage is unavailable.
+pub fn try_challenge_response(
+    node: &Node,
+    name: &str,
+    token: &str,
+) -> Result<Option<String>, ApiError> {
+    let Ok(key) = record_key(name) else { return Ok(None) };
+    let challenge = records::read::<Certificate>(node, &key)?.and_then(|record| record.challenge);
+    Ok(challenge.filter(|challenge| challenge.token == token).map(|it| it.response))
 }
 
 /// Ends a name's backoff. Refuses a name with another use: a domain serves the phone app, which
@@ -105,13 +124,14 @@ pub(crate) fn prepare_for_domain(node: &Node, name: &str) -> Result<(), ApiError
         None => Ok(()),
         Some(Certificate { purpose, .. }) if purpose != FOR_DOMAIN => {
             let message = format!("cannot add {name}: this host already uses the name ({purpose})");
-            Err(ApiError::new(Problem::EXISTS, message))
+            let hint = format!("to retry its certificate: rhizome admin domain retry {name}");
+            Err(ApiError::new(Problem::EXISTS, message).hint(hint))
         }
-        Some(_) => change(node, name, |record| (record.retry_ms, record.last_error) = (0, None)),
+        Some(_) => retry(node, name).map(drop),
     }
 }
 
-/// Updates the cache and returns it. A record is not read again before its renewal is due.
+/// Updates the cache and returns it. A record is not read again before a step is due.
 pub(crate) fn refresh(node: &Node) -> Result<BTreeMap<String, Arc<Certificate>>, ApiError> {
     let Some(directory) = &node.settings().acme_directory else { return Ok(BTreeMap::new()) };
     let keys = records::list(node, PREFIX)?;
@@ -119,7 +139,11 @@ pub(crate) fn refresh(node: &Node) -> Result<BTreeMap<String, Arc<Certificate>>,
     cache(node).retain(|name, _| names.binary_search(&name.as_str()).is_ok());
     for name in names {
         let cached = cache(node).get(name).map(|cached| Arc::clone(&cached.record));
-        if cached.as_ref().is_some_and(|record| record.renew_ms(directory) > clock::now_ms()) {
+        let now_ms = clock::now_ms();
+        let is_settled = |it: &Certificate| {
+            it.renew_ms(directory) > now_ms && !it.is_check_due(directory, now_ms)
+        };
+        if cached.as_deref().is_some_and(is_settled) {
             continue;
         }
         // One unreadable record neither stops the others nor takes its name offline.
@@ -135,6 +159,10 @@ pub(crate) fn refresh(node: &Node) -> Result<BTreeMap<String, Arc<Certificate>>,
 /// Obtains or renews a certificate, unless another node was faster.
 pub(crate) async fn order(node: &Node, name: &str) -> Result<(), ApiError> {
     let Some(directory) = &node.settings().acme_directory else { return Ok(()) };
+    let (before, now_ms) = (stored(node, name)?, clock::now_ms());
+    if before.due_ms(directory, now_ms) > now_ms || !sites::admit(node, name, &before)? {
+        return Ok(());
+    }
     let Some(lease) = change(node, name, |record| record.begin(directory, clock::now_ms()))? else {
         return Ok(());
     };
@@ -145,15 +173,65 @@ pub(crate) async fn order(node: &Node, name: &str) -> Result<(), ApiError> {
             }
         })
     };
-    let issued = tokio::time::timeout(ORDER_TIMEOUT, acme::issue(node, directory, name, publish));
+    let replaces = before.issued.as_ref().filter(|_| before.is_renewal(directory, now_ms));
+    let retry_after = transport::RetryAfter::default();
+    let issued = acme::issue(node, directory, name, replaces, &retry_after, publish);
+    let issued = tokio::time::timeout(ORDER_TIMEOUT, issued);
     let outcome = issued.await.unwrap_or_else(|_| Err("the ACME order timed out".into()));
     let outcome = outcome.map_err(|error| {
         let error = ApiError::from_error(Problem::PRECONDITION, &*error);
         let text = [vec![error.message], error.causes].concat().join(": ");
         text.chars().take(ERROR_CHARS_MAX).collect::<String>()
     });
-    change(node, name, |record| record.finish(lease, outcome.clone(), clock::now_ms()))?;
+    change(node, name, |record| {
+        record.hold(lease, retry_after.until_ms(), clock::now_ms());
+        record.finish(lease, outcome.clone(), clock::now_ms());
+    })?;
     outcome.map(drop).map_err(|why| ApiError::new(Problem::PRECONDITION, why))
+}
+
+/// Moves a certificate's renewal into the window that its CA suggests.
+pub(crate) async fn check_renewal(node: &Node, name: &str) -> Result<(), ApiError> {
+    let Some(issued) = stored(node, name)?.issued else { return Ok(()) };
+    let (advice, random) = (acme::advice(node, &issued).await, u64::from_be_bytes(clock::random()));
+    change(node, name, |record| {
+        if record.issued.as_ref().is_some_and(|current| current.chain == issued.chain) {
+            record.advise(&advice, random, clock::now_ms());
+        }
+    })
+}
+
+/// For the operator: ends every wait of a name's order.
+pub(crate) fn retry(node: &Node, name: &str) -> Result<DomainCertificate, ApiError> {
+    let name = &parse_name(name)?;
+    if stored(node, name)?.last_error.is_some() {
+        sites::exempt(node, name)?;
+    }
+    let state = change(node, name, |record| {
+        (record.retry_ms, record.hold_ms, record.last_error) = (0, 0, None);
+        describe(node, name, record)
+    })?;
+    reconcile::wake(node);
+    Ok(state)
+}
+
+fn describe(node: &Node, name: &str, record: &Certificate) -> DomainCertificate {
+    let directory = node.settings().acme_directory.as_ref();
+    let due_ms = directory.map(|directory| record.due_ms(directory, clock::now_ms()));
+    DomainCertificate {
+        name: name.to_owned(),
+        purpose: record.purpose.clone(),
+        expires_ms: record.issued.as_ref().map(|issued| issued.expires_ms),
+        next_attempt_ms: due_ms.filter(|due_ms| *due_ms > 0),
+        last_error: record.last_error.clone(),
+    }
+}
+
+fn stored(node: &Node, name: &str) -> Result<Certificate, ApiError> {
+    records::read(node, &record_key(name)?)?.ok_or_else(|| {
+        let message = format!("this host manages no certificate for {name}");
+        ApiError::new(Problem::UNKNOWN_NAME, message).hint("rhizome admin domain list")
+    })
 }
 
 /// Changes an existing record, so that a late order cannot bring back a removed name.

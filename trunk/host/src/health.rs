@@ -1,5 +1,6 @@
 //! Health checks of a host. None of them opens a tenant.
 
+use crate::http_load::HttpLoad;
 use crate::{domains, records, tenants};
 use rhizome_api::ApiError;
 use rhizome_api::domain::DomainCertificate;
@@ -62,6 +63,7 @@ pub async fn check(node: &Node) -> HostHealth {
         ]
     });
     checks.extend(node.storage().map(|it| named("bucket", Ok(bucket(it.is_available())))));
+    checks.extend(node.options().browsers.map(|_| named("traffic", Ok(traffic(node)))));
     HostHealth { level: checks.iter().map(|one| one.level).fold(HealthLevel::Ok, Ord::max), checks }
 }
 
@@ -151,6 +153,11 @@ fn disk(node: &Node) -> Finding {
 fn bucket(is_available: bool) -> Finding {
     let message = if is_available { "Reachable" } else { "Unavailable; nothing can be confirmed" };
     (level(!is_available, false), message.to_owned(), "rhizome admin storage status")
+}
+
+fn traffic(node: &Node) -> Finding {
+    let (has_refused, message) = node.state::<HttpLoad>().summary(clock::now_ms());
+    (level(false, has_refused), message, "raise host_requests, LimitNOFILE or the memory limit")
 }
 
 fn capacity(node: &Node) -> Finding {

@@ -13,6 +13,7 @@ pub mod collection;
 pub mod domains;
 pub mod handles;
 pub mod health;
+pub mod http_load;
 mod idle;
 pub mod invitations;
 mod methods;
@@ -40,6 +41,7 @@ pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_state(reconcile::Reconciler::default());
     features.add_state(handles::Handles::default());
     features.add_state(arrivals::Arrivals::default());
+    features.add_state(http_load::HttpLoad::default());
     features.add_state(site_traffic::Unsaved::default());
     methods::register(features);
     // Existing tenants can recover even if the pod was started without `--host`.

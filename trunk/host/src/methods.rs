@@ -18,6 +18,7 @@ pub(crate) fn register(features: &mut Features) {
         plain SignupRevoke => signups::revoke;
         plain DomainAdd => domains::add;
         bare DomainList => domains::list;
+        plain DomainRetry => domains::retry;
         plain DomainRemove => domains::remove;
         bare TenantList => tenants::tenants;
         plain TenantQuota => tenants::quota;

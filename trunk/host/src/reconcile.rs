@@ -201,6 +201,7 @@ async fn perform(node: &Node, step: &Step) -> Result<(), ApiError> {
             }
             certificates::order(node, name).await
         }
+        Step::CheckRenewal(name) => certificates::check_renewal(node, name).await,
         Step::DropCertificate(name) => certificates::drop_certificate(node, name),
         Step::StoreGrace(folder, hours) => {
             removed(folder).map_or(Ok(()), |home| tenants::store_grace(node, &home, *hours))

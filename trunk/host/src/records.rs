@@ -9,8 +9,6 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use std::io;
 
-const VERSION: u64 = 1;
-
 /// Each lost race is another writer's success, so this many writers can contend for a record.
 const ATTEMPTS_MAX: usize = 256;
 
@@ -81,7 +79,7 @@ pub(crate) fn update_in<T: DeserializeOwned + Serialize, R>(
     for _ in 0..ATTEMPTS_MAX {
         let old = perform("read", key, || records.get(key))?;
         let (new, result) = change(old.as_ref().map(|old| decode(key, &old.bytes)).transpose()?)?;
-        let bytes = encode(&new);
+        let bytes = encode(key, &new);
         let written = perform("write", key, || match old {
             Some(old) if old.bytes == bytes => Ok(Some(old.version)),
             Some(old) => records.replace(key, &old.version, &bytes),
@@ -95,9 +93,14 @@ pub(crate) fn update_in<T: DeserializeOwned + Serialize, R>(
     Err(ApiError::new(Problem::PRECONDITION, message).hint("try again"))
 }
 
-fn encode(value: &impl Serialize) -> Vec<u8> {
+/// The version that is written. Earlier ones are read too.
+fn version(key: &str) -> u64 {
+    if key.starts_with(crate::certificates::PREFIX) { 2 } else { 1 }
+}
+
+fn encode(key: &str, value: &impl Serialize) -> Vec<u8> {
     let mut object = serde_json::to_value(value).expect("a record has a JSON form");
-    object["version"] = VERSION.into();
+    object["version"] = version(key).into();
     format!("{object:#}").into_bytes()
 }
 
@@ -109,7 +112,9 @@ pub(crate) fn decode<T: DeserializeOwned>(key: &str, bytes: &[u8]) -> Result<T, 
     };
     let object: Value = serde_json::from_slice(bytes).map_err(|it| corrupt(it.to_string()))?;
     match object["version"].as_u64() {
-        Some(VERSION) => serde_json::from_value(object).map_err(|it| corrupt(it.to_string())),
+        Some(known) if (1..=version(key)).contains(&known) => {
+            serde_json::from_value(object).map_err(|it| corrupt(it.to_string()))
+        }
         None | Some(0) => Err(corrupt("invalid version".to_owned())),
         Some(newer) => Err(unusable(Problem::FORMAT, format!("unsupported version {newer}"))
             .hint("update rhizome")),

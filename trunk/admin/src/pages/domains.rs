@@ -3,9 +3,11 @@
 use super::Section;
 use crate::page::{Done, Page, Pager, View, unknown_action};
 use askama::Template;
-use rhizome_api::domain::{AddDomainRequest, DomainCertificate, RemoveDomainRequest};
+use rhizome_api::domain::{
+    AddDomainRequest, DomainCertificate, RemoveDomainRequest, RetryCertificateRequest,
+};
 use rhizome_api::format::counted;
-use rhizome_api::{ApiError, DomainAdd, DomainList, DomainRemove, Empty};
+use rhizome_api::{ApiError, DomainAdd, DomainList, DomainRemove, DomainRetry, Empty};
 use rhizome_home::clock;
 
 pub(super) const SECTION: Section = Section {
@@ -73,7 +75,7 @@ async fn submit(page: &Page) -> Result<Done, ApiError> {
             Ok(Done::new(format!("Added {}.", added.name)).then("/domains"))
         }
         "retry" => {
-            page.call::<DomainAdd>(AddDomainRequest { name }).await?;
+            page.call::<DomainRetry>(RetryCertificateRequest { name }).await?;
             Ok(Done::new("Requested the certificate again. Reload the page to see the result."))
         }
         "remove" => {

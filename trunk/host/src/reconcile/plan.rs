@@ -44,6 +44,8 @@ pub(super) struct Removal {
 pub(super) enum Step {
     /// Registers a domain's name if necessary, and obtains or renews the certificate.
     Order(String),
+    /// Asks the CA when to renew.
+    CheckRenewal(String),
     DropCertificate(String),
     /// Stores that at least so many hours of a removal's grace have elapsed.
     StoreGrace(PathBuf, u64),
@@ -76,6 +78,8 @@ pub(super) fn plan(observed: &Observed, now: Now) -> Vec<Step> {
             steps.push(Step::DropCertificate(name.clone()));
         } else if record.due_ms(directory, now.unix_ms) <= now.unix_ms {
             steps.push(Step::Order(name.clone()));
+        } else if record.is_check_due(directory, now.unix_ms) {
+            steps.push(Step::CheckRenewal(name.clone()));
         }
     }
     steps

@@ -9,9 +9,12 @@ use crate::table::Table;
 use clap::Subcommand;
 use rhizome_api::domain::{
     AddDomainRequest, Domain, DomainCertificate, DomainsAnswer, RemoveDomainRequest,
+    RetryCertificateRequest,
 };
 use rhizome_api::site::Site;
-use rhizome_api::{AdminSiteList, ApiError, DomainAdd, DomainList, DomainRemove, Empty, Method};
+use rhizome_api::{
+    AdminSiteList, ApiError, DomainAdd, DomainList, DomainRemove, DomainRetry, Empty, Method,
+};
 
 /// The verbs of `admin domain`.
 #[derive(Debug, Subcommand)]
@@ -23,6 +26,11 @@ pub(crate) enum DomainCommand {
     },
     /// List domains and the state of all certificates.
     List,
+    /// Order a failed certificate now, regardless of backoff and weekly limits.
+    Retry {
+        /// The DNS name of a domain or site.
+        name: String,
+    },
     /// Stop serving a domain and delete its certificate.
     Remove {
         /// The DNS name.
@@ -38,6 +46,7 @@ impl DomainCommand {
         match self {
             Self::Add { .. } => DomainAdd::NAME,
             Self::List => DomainList::NAME,
+            Self::Retry { .. } => DomainRetry::NAME,
             Self::Remove { .. } => DomainRemove::NAME,
         }
     }
@@ -59,6 +68,10 @@ pub(super) async fn perform(command: DomainCommand, context: &Context) -> Result
             if context.answer::<DomainList>(&Empty {}, listing).await?.domains.is_empty() {
                 context.next_steps(&[("rhizome admin domain add NAME", "add a domain")]);
             }
+        }
+        DomainCommand::Retry { name } => {
+            context.answer::<DomainRetry>(&RetryCertificateRequest { name }, retried).await?;
+            context.next_steps(&[("rhizome admin domain list", "see the result")]);
         }
         DomainCommand::Remove { name, force } => {
             if force {
@@ -85,6 +98,14 @@ fn moving(site: &Site, domain: &str) -> Option<String> {
         .then(|| format!("{url} moves to the default domain when its owner next publishes it"))
 }
 
+fn retried(certificate: &DomainCertificate, look: &Look) -> String {
+    let DomainCertificate { name, expires_ms, next_attempt_ms, .. } = certificate;
+    match expires_ms.is_some() && *next_attempt_ms > Some(look.now_ms) {
+        true => done(&format!("The certificate of {name} needs no new order."), look),
+        false => done(&format!("Requested the certificate of {name} again."), look),
+    }
+}
+
 fn listing(answer: &DomainsAnswer, look: &Look) -> String {
     let mut table = Table::new(&["name", "use", "tenants", "certificate", "expires", "next order"]);
     let mut errors = String::new();
@@ -93,16 +114,9 @@ fn listing(answer: &DomainsAnswer, look: &Look) -> String {
             table.row(&[name, "domain", tenants, "external", "", ""]);
             return;
         };
-        let state = match (it.expires_ms, &it.last_error) {
-            (Some(end), _) if end <= look.now_ms => "expired",
-            (Some(_), None) => "valid",
-            (Some(_), Some(_)) => "renewal failed",
-            (None, None) => "pending",
-            (None, Some(_)) => "failed",
-        };
         let time = |ms: Option<u64>| ms.map(moment).unwrap_or_default();
         let (expires, next) = (time(it.expires_ms), time(it.next_attempt_ms));
-        table.row(&[name, &it.purpose, tenants, state, &expires, &next]);
+        table.row(&[name, &it.purpose, tenants, it.label(look.now_ms), &expires, &next]);
         if let Some(error) = it.last_error.as_ref().filter(|_| !look.plain) {
             errors += &format!("{} {name}: {}\n", look.paint(Tone::Bad, "✘"), clean_line(error));
         }

@@ -12,7 +12,7 @@ use rhizome_api::{AdminAudit, AdminHealth, AdminOpen, AdminUsage, ApiError, Empt
 pub(crate) enum OperationsCommand {
     /// Print the address of the admin pages and a single-use sign-in code.
     Open,
-    /// Export each tenant's storage for billing, as CSV or with --json.
+    /// Export each tenant's storage and site traffic for billing, as CSV or with --json.
     Usage,
     /// Check the host; exits with 1 if a check fails.
     Health,
