@@ -8,6 +8,8 @@ mod certificate_files;
 mod forwarded;
 mod handles;
 mod hosts;
+mod limits;
+mod on_demand_tls;
 mod phone_app;
 mod tick;
 mod tunnel;
@@ -16,7 +18,7 @@ pub use certificate_files::CertificateFiles;
 pub use hosts::host_name;
 
 use crate::ports::DEVICE_PATH;
-use crate::server::{Callers, serve_with_tls};
+use crate::server::serve_limited;
 use axum::Router;
 use axum::extract::{ConnectInfo, State};
 use axum::http::request::Parts;
@@ -77,6 +79,7 @@ impl PublicSite {
         Ok(Self {
             routes: phone_app::routes()
                 .merge(tick::routes(options, settings)?)
+                .merge(on_demand_tls::routes(options, settings))
                 .merge(handles::routes())
                 .merge(tunnel::routes())
                 .merge(crate::health::routes())
@@ -101,26 +104,32 @@ impl PublicSite {
     pub(crate) async fn serve(self, node: &Node, address: SocketAddr) -> io::Result<()> {
         let listener = TcpListener::bind(address).await?;
         let listening = listener.local_addr()?;
-        let tls = acme::resolver(node, self.certificates).map(acceptor);
+        let tls = acme::resolver(node, self.certificates);
+        let tls = tls.map(|certificates| acceptor_for(certificates, &["h2", "http/1.1"]));
+        let limiter = limits::limiter(node, self.proxies.clone());
         node.set_browser_address(listening, tls.is_some());
         tracing::info!(%listening, tls = tls.is_some(), "listening for browsers");
         let client_address = map_request_with_state(self.proxies, forwarded::set_client_address);
         let app = hosts::router(node, self.routes, self.mounts).layer(client_address);
         let stopping = node.clone();
         let stopped = async move { stopping.asked_to_stop().await };
-        node.tasks().spawn(serve_with_tls(listener, tls, Callers::Anybody, app, stopped));
+        node.tasks().spawn(serve_limited(listener, tls, Some(limiter), app, stopped));
         Ok(())
     }
 }
 
 /// Accepts HTTP/1.1 over TLS with these certificates.
 pub fn acceptor(certificates: Arc<dyn ResolvesServerCert>) -> TlsAcceptor {
+    acceptor_for(certificates, &["http/1.1"])
+}
+
+fn acceptor_for(certificates: Arc<dyn ResolvesServerCert>, protocols: &[&str]) -> TlsAcceptor {
     let mut config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
         .with_safe_default_protocol_versions()
         .expect("ring supports the default TLS versions")
         .with_no_client_auth()
         .with_cert_resolver(certificates);
-    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+    config.alpn_protocols = protocols.iter().map(|name| name.as_bytes().to_vec()).collect();
     Arc::new(config).into()
 }
 

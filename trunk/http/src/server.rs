@@ -1,43 +1,47 @@
-//! Connections to the ports that strangers may reach. Whoever opens one and does not ask is sent
-//! away, so that many who keep silent leave room for others.
+//! Accepts HTTP connections. On ports that anybody can reach, it limits connections and requests
+//! without ending a response that is making progress.
+//!
+//! - `table`: decides what to admit and what to evict
+//! - `limiter`: shares the table between connections
+//! - `connection`: TLS, HTTP/1.1 and HTTP/2
+//! - `exchange`: one request and its response
+//! - `socket`: reports a connection's progress
 
-use axum::extract::ConnectInfo;
-use axum::http::{HeaderValue, StatusCode, header};
-use axum::middleware::map_response;
-use axum::response::Response;
+mod connection;
+mod exchange;
+mod limiter;
+mod socket;
+mod table;
+
+pub(crate) use limiter::{Limiter, Policy};
+
+use axum::Router;
 use axum::serve::Listener;
-use axum::{Extension, Router};
-use hyper::server::conn::http1::Builder;
-use hyper_util::rt::{TokioIo, TokioTimer};
-use hyper_util::service::TowerToHyperService;
-use rhizome_node::peers::handshakes::Handshakes;
+use exchange::Handler;
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_rustls::TlsAcceptor;
 
-/// How long the head of a request may take, and a connection between two requests stay idle.
-const ASKED_WITHIN: Duration = Duration::from_secs(30);
-
-/// Further public connections serve one request each. Idle browsers would otherwise fill the
-/// [`Handshakes`], which then close the oldest connections: the running downloads.
-const KEEP_ALIVE_MAX: usize = 128;
+/// The request limit of listeners without a setting, and of a host that is low on memory.
+pub(crate) const REQUESTS_MAX: usize = 256;
 
 /// Who reaches a port.
 #[derive(Clone, Copy, Eq, PartialEq)]
 pub enum Callers {
     /// Those of this computer, which may follow many things for long.
     Local,
-    /// Anybody. Each connection takes a descriptor that files need, so until it is a WebSocket it
-    /// counts as one of some [`Handshakes`].
+    /// Anybody. Connections and requests are limited, until they become WebSockets.
     Anybody,
 }
 
-/// Answers with `app`, which may ask for [`ConnectInfo`], until `end`; then whatever is under way.
+struct DefaultPolicy;
+
+impl Policy for DefaultPolicy {}
+
+/// Serves `app`, which may extract `ConnectInfo`, until `end`. Requests in progress then finish.
 pub async fn serve(
     listener: TcpListener,
     callers: Callers,
@@ -49,79 +53,38 @@ pub async fn serve(
 
 /// Like [`serve`], optionally over TLS. The TLS handshake counts against the connection limit.
 pub async fn serve_with_tls(
-    mut listener: TcpListener,
+    listener: TcpListener,
     tls: Option<TlsAcceptor>,
     callers: Callers,
     app: Router,
     end: impl Future<Output = ()>,
 ) {
-    let handshakes = Arc::new(Handshakes::new());
+    let limiter = (callers == Callers::Anybody).then(|| Limiter::new(REQUESTS_MAX, DefaultPolicy));
+    serve_limited(listener, tls, limiter, app, end).await;
+}
+
+pub(crate) async fn serve_limited(
+    mut listener: TcpListener,
+    tls: Option<TlsAcceptor>,
+    limiter: Option<Arc<Limiter>>,
+    app: Router,
+    end: impl Future<Output = ()>,
+) {
     let (ending, mut open, mut end) = (watch::Sender::new(false), JoinSet::new(), pin!(end));
     loop {
-        let (stream, from) = tokio::select! {
+        let (stream, peer) = tokio::select! {
             accepted = Listener::accept(&mut listener) => accepted,
             () = &mut end => break,
         };
         while open.try_join_next().is_some() {}
-        let mut app = app.clone().layer(Extension(ConnectInfo(from)));
-        if callers == Callers::Anybody && open.len() >= KEEP_ALIVE_MAX {
-            app = app.layer(map_response(without_keep_alive));
-        }
-        let answering = accept(stream, tls.clone(), app, ending.subscribe());
-        let handshakes = Arc::clone(&handshakes);
-        open.spawn(async move {
-            match callers {
-                Callers::Local => answering.await,
-                Callers::Anybody => handshakes.run(from.ip(), answering).await.unwrap_or_default(),
-            }
-        });
+        let slot = match limiter.as_ref().map(|limiter| limiter.connect(peer.ip())) {
+            Some(None) => continue,
+            slot => slot.flatten(),
+        };
+        let handler = Handler { app: app.clone(), peer, slot };
+        open.spawn(connection::run(stream, tls.clone(), handler, ending.subscribe()));
     }
     drop(listener);
     ending.send_replace(true);
     while open.join_next().await.is_some() {}
-}
-
-async fn without_keep_alive(mut response: Response) -> Response {
-    if response.status() != StatusCode::SWITCHING_PROTOCOLS {
-        response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
-    }
-    response
-}
-
-/// A plain or encrypted connection. Boxed, so that the HTTP server is compiled once.
-trait Transport: AsyncRead + AsyncWrite + Send + Unpin {}
-
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
-
-async fn accept(
-    stream: TcpStream,
-    tls: Option<TlsAcceptor>,
-    app: Router,
-    ending: watch::Receiver<bool>,
-) {
-    // Nagle's algorithm would delay small WebSocket messages by a round trip.
-    let _ = stream.set_nodelay(true);
-    let stream: Box<dyn Transport> = match tls {
-        None => Box::new(stream),
-        Some(tls) => match tokio::time::timeout(ASKED_WITHIN, tls.accept(stream)).await {
-            Ok(Ok(stream)) => Box::new(stream),
-            Ok(Err(error)) => return tracing::debug!(%error, "TLS handshake failed"),
-            Err(_) => return,
-        },
-    };
-    answer(stream, app, ending).await;
-}
-
-/// Answers over one connection until either side ends it.
-async fn answer(stream: Box<dyn Transport>, app: Router, mut ending: watch::Receiver<bool>) {
-    let mut builder = Builder::new();
-    builder.timer(TokioTimer::new()).header_read_timeout(ASKED_WITHIN);
-    let (stream, app) = (TokioIo::new(stream), TowerToHyperService::new(app));
-    let mut connection = pin!(builder.serve_connection(stream, app).with_upgrades());
-    // Whoever goes in the middle of something has no answer to miss.
-    tokio::select! {
-        _ = &mut connection => return,
-        _ = ending.wait_for(|ending| *ending) => connection.as_mut().graceful_shutdown(),
-    }
-    let _ = connection.await;
 }

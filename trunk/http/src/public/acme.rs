@@ -82,8 +82,8 @@ async fn challenge(
     Path(token): Path<String>,
     headers: HeaderMap,
 ) -> Result<String, StatusCode> {
-    let response = certificates::challenge_response(&node, &host_name(&headers), &token);
-    response.ok_or(StatusCode::NOT_FOUND)
+    let response = certificates::try_challenge_response(&node, &host_name(&headers), &token);
+    response.map_err(|_| StatusCode::SERVICE_UNAVAILABLE)?.ok_or(StatusCode::NOT_FOUND)
 }
 
 /// Redirects to the same name, so the `Host` header can lead nowhere but where the client went.

@@ -5,11 +5,10 @@ use rhizome_node::PodError;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
-use tokio_rustls::rustls::client::verify_server_name;
 use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use tokio_rustls::rustls::server::{ClientHello, ParsedCertificate, ResolvesServerCert};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert};
 use tokio_rustls::rustls::sign::CertifiedKey;
 
 /// The modification time and length of the chain and of the key.
@@ -41,10 +40,7 @@ impl CertificateFiles {
 
     /// Whether the certificate is valid for a host name.
     pub fn covers(&self, name: &str) -> bool {
-        let current = self.current();
-        let leaf = ParsedCertificate::try_from(&current.cert[0]).ok();
-        let both = leaf.zip(ServerName::try_from(name).ok());
-        both.is_some_and(|(leaf, name)| verify_server_name(&leaf, &name).is_ok())
+        rhizome_host::certificates::covers(&self.current().cert[0], name)
     }
 
     fn current(&self) -> Arc<CertifiedKey> {
