@@ -44,6 +44,7 @@ impl Pod {
             (extension.register)(features, options);
         };
         let node = Node::start(options, configure).await?;
+        rhizome_site::start(&node);
         site.routes = site.routes.merge(rhizome_gateway::start(&node));
         if let Err(error) = rhizome_http::start_public(&node, site).await {
             // Otherwise the open identities would stay locked until the process exits.

@@ -54,6 +54,11 @@ pub fn register(features: &mut Features) {
     }
 }
 
+/// Lets the host find the owners of site certificates. Call it before the host's listeners start.
+pub fn start(node: &Node) {
+    rhizome_host::certificates::set_site_owner(node, host::address::owner);
+}
+
 struct Hook;
 
 impl IdentityHook for Hook {

@@ -8,7 +8,7 @@ use super::store::Store;
 use axum::http::Uri;
 use rhizome_api::ApiError;
 use rhizome_home::IdentityHome;
-use rhizome_host::domains;
+use rhizome_host::{certificates, domains};
 use rhizome_node::Node;
 use std::net::IpAddr;
 
@@ -60,12 +60,23 @@ pub(super) fn url(node: &Node, name: &str, entry: &Entry) -> Option<String> {
 
 pub(super) fn want_certificate(store: Store, entry: &Entry) -> Result<(), ApiError> {
     let host = public_host(store.name, entry);
-    host.map_or(Ok(()), |host| domains::want_certificate(store.node, &host, "site"))
+    host.map_or(Ok(()), |host| certificates::want_site_certificate(store.node, &host))
 }
 
 pub(super) fn drop_certificate(store: Store, entry: &Entry) -> Result<(), ApiError> {
     let host = public_host(store.name, entry);
     host.map_or(Ok(()), |host| domains::drop_certificate(store.node, &host))
+}
+
+pub(super) fn certificate_problem(node: &Node, name: &str, entry: &Entry) -> Option<String> {
+    certificates::site_problem(node, &public_host(name, entry)?)
+}
+
+/// The tenant whose site has content under `host`. A takedown counts, because it can be undone.
+pub(crate) fn owner(node: &Node, host: &str) -> Result<Option<String>, ApiError> {
+    let Some((name, _)) = host.split_once(".sites.") else { return Ok(None) };
+    let entry = Store { node, name }.entry()?.filter(|entry| !entry.releases.is_empty());
+    Ok(entry.filter(|it| public_host(name, it).as_deref() == Some(host)).map(|it| it.tenant))
 }
 
 fn public_host(name: &str, entry: &Entry) -> Option<String> {

@@ -37,7 +37,7 @@ pub(super) struct Row {
     revision: Option<u32>,
     pub(super) entry: Entry,
     site: Option<Arc<Site>>,
-    pub(super) served_bytes: Arc<AtomicU64>,
+    served_bytes: Arc<AtomicU64>,
 }
 
 pub(super) type Rows = Arc<BTreeMap<String, Arc<Row>>>;
@@ -141,7 +141,7 @@ pub fn served_bytes(node: &Node, name: &str) -> u64 {
 /// Adds bytes that another route served to [`served_bytes`].
 pub fn count_served(node: &Node, name: &str, bytes: u64) {
     if let Some(row) = rows(node).unwrap_or_default().get(name) {
-        row.served_bytes.fetch_add(bytes, Ordering::Relaxed);
+        row.count_served(node, bytes);
     }
 }
 
@@ -152,6 +152,14 @@ fn find(node: &Node, is_match: impl Fn(&Site) -> bool) -> Result<Option<Arc<Site
 }
 
 impl Row {
+    /// The error pages of a site that is not served are not charged to its tenant.
+    pub(super) fn count_served(&self, node: &Node, bytes: u64) {
+        self.served_bytes.fetch_add(bytes, Ordering::Relaxed);
+        if let Some(site) = &self.site {
+            rhizome_host::site_traffic::add(node, site.tenant, bytes);
+        }
+    }
+
     pub(super) fn live(&self, node: &Node) -> Option<Arc<Site>> {
         self.site.clone().filter(|site| account::is_hosted(node, &site.tenant))
     }
@@ -186,6 +194,10 @@ fn notice(node: &Node, name: &str, entry: &Entry) -> Option<String> {
     if entry.state() != SiteState::Published {
         return entry.takedown.clone().filter(|reason| !reason.is_empty());
     }
+    address::certificate_problem(node, name, entry).or_else(|| pending_move(node, name, entry))
+}
+
+fn pending_move(node: &Node, name: &str, entry: &Entry) -> Option<String> {
     let old = entry.domain.as_ref()?;
     let new = address::domain(node, &account::home(node, &account::tenant_of(entry).ok()?)?)?;
     (*old != new).then(|| {

@@ -1,5 +1,6 @@
 //! A site's HTTP origin: its files, and below `/_rhizome/` what a verifying client needs.
 
+mod chunks;
 mod files;
 mod range;
 
@@ -17,7 +18,6 @@ use rhizome_api::site::SiteState;
 use rhizome_home::clock;
 use rhizome_node::Node;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 /// Headers of every response, unless its handler sets another value.
 const DEFAULT_HEADERS: [(&str, &str); 4] = [
@@ -36,7 +36,7 @@ pub fn router() -> Router<Node> {
 
 async fn serve(State(node): State<Node>, request: Parts) -> Response {
     let (row, is_get) = (find(&node, &request), request.method == Method::GET);
-    let mut response = route(node, row.clone(), request)
+    let mut response = route(node.clone(), row.clone(), request)
         .await
         .unwrap_or_else(|status| (status, format!("{status}\n")).into_response());
     for (name, value) in DEFAULT_HEADERS {
@@ -44,7 +44,7 @@ async fn serve(State(node): State<Node>, request: Parts) -> Response {
     }
     // A streamed file has no exact size hint, and counts its chunks itself.
     if let (Ok(row), Some(bytes), true) = (row, response.body().size_hint().exact(), is_get) {
-        row.served_bytes.fetch_add(bytes, Ordering::Relaxed);
+        row.count_served(&node, bytes);
     }
     response
 }
@@ -87,7 +87,7 @@ async fn route(
     if let Some(cid) = path.strip_prefix("/_rhizome/ipfs/") {
         return block(&node, &site, cid).await;
     }
-    files::Files::new(node, site, Arc::clone(&row.served_bytes)).serve(request).await
+    files::Files::new(node, site, row).serve(request).await
 }
 
 /// Without a valid record, workers uninstall themselves and the origin serves the files directly.

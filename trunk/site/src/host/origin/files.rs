@@ -1,9 +1,11 @@
 //! Serves a site's files like a static web server. Lookups run on the blocking pool.
 
+use super::chunks::Chunk;
 use super::{header_text, is_signed, range};
+use crate::host::catalog::Row;
 use crate::host::site::Site;
 use crate::unverified;
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
@@ -13,11 +15,20 @@ use rhizome_home::blocking::on_pool;
 use rhizome_ipfs::unixfs::{self, CHUNK_BYTES, Kind};
 use rhizome_ipfs::{Block, Cid, Error, Source};
 use rhizome_node::Node;
+use rhizome_worker::media::{self, DECLARATION_BYTES, media_type};
 use std::ops::Range;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
+use tokio::sync::Semaphore;
 
-const HTML: &str = "text/html; charset=utf-8";
+const HTML: &str = "text/html";
+
+/// Concurrent lookups. Each holds a thread and a few copies of a block.
+static DISK_LOOKUPS: Semaphore = Semaphore::const_new(4);
+/// Lookups in a bucket mostly wait for the network.
+static BUCKET_LOOKUPS: Semaphore = Semaphore::const_new(32);
+
+/// A response starts with the first block of its range, and that of the file for the encoding.
+const FETCHES_MAX: usize = 2;
 
 type Found = Option<(Cid, Kind)>;
 
@@ -25,16 +36,16 @@ type Found = Option<(Cid, Kind)>;
 pub(super) struct Files {
     node: Node,
     site: Arc<Site>,
-    served_bytes: Arc<AtomicU64>,
+    row: Arc<Row>,
     /// The block that the current lookup did not find on the host.
     missed: Arc<OnceLock<Cid>>,
-    /// That block, from a home node.
-    fetched: Option<Arc<Block>>,
+    /// Such blocks, from a home node.
+    fetched: Vec<Arc<Block>>,
 }
 
 impl Source for Files {
     fn block(&self, cid: &Cid) -> Result<Vec<u8>, Error> {
-        let fetched = self.fetched.as_ref().filter(|it| it.cid == *cid).map(|it| it.bytes.clone());
+        let fetched = self.fetched.iter().find(|it| it.cid == *cid).map(|it| it.bytes.clone());
         fetched.or_else(|| self.site.stored(&self.node, cid)).ok_or_else(|| {
             self.missed.get_or_init(|| *cid);
             Error::Missing { cid: *cid }
@@ -43,8 +54,8 @@ impl Source for Files {
 }
 
 impl Files {
-    pub(super) fn new(node: Node, site: Arc<Site>, served_bytes: Arc<AtomicU64>) -> Self {
-        Self { node, site, served_bytes, missed: Arc::default(), fetched: None }
+    pub(super) fn new(node: Node, site: Arc<Site>, row: Arc<Row>) -> Self {
+        Self { node, site, row, missed: Arc::default(), fetched: Vec::new() }
     }
 
     pub(super) async fn serve(self, request: Parts) -> Result<Response, StatusCode> {
@@ -53,19 +64,35 @@ impl Files {
         served.unwrap_or(Err(StatusCode::INTERNAL_SERVER_ERROR))
     }
 
-    /// Runs a lookup, and repeats it once if it needs an evicted block. The wait for a home node
+    /// Runs a lookup, and repeats it if it needs an evicted block. The wait for a home node
     /// holds no thread: all tenants share the blocking pool.
     async fn run<T: Send + 'static>(
         &self,
         lookup: impl FnOnce(Self) -> Result<T, ApiError> + Clone + Send + 'static,
     ) -> Result<T, ApiError> {
-        let mut files = Self { missed: Arc::default(), ..self.clone() };
-        let (first_lookup, first_files) = (lookup.clone(), files.clone());
-        let result = on_pool(move || first_lookup(first_files)).await;
-        let Some(&cid) = files.missed.get() else { return result };
-        let Some(bytes) = self.site.block(&self.node, &cid).await else { return result };
-        files.fetched = Some(Arc::new(Block { cid, bytes }));
-        on_pool(move || lookup(files)).await
+        let mut files = self.clone();
+        for _ in 0..FETCHES_MAX {
+            files.missed = Arc::default();
+            let result = files.clone().run_once(lookup.clone()).await;
+            let Some(&cid) = files.missed.get() else { return result };
+            let Some(bytes) = self.site.block(&self.node, &cid).await else { return result };
+            files.fetched.push(Arc::new(Block { cid, bytes }));
+        }
+        files.run_once(lookup).await
+    }
+
+    async fn run_once<T: Send + 'static>(
+        self,
+        lookup: impl FnOnce(Self) -> Result<T, ApiError> + Send + 'static,
+    ) -> Result<T, ApiError> {
+        let lookups = if self.node.storage().is_some() { &BUCKET_LOOKUPS } else { &DISK_LOOKUPS };
+        let permit = lookups.acquire().await;
+        on_pool(move || {
+            // Held until the lookup ends, even if the client disconnects.
+            let _permit = permit;
+            lookup(self)
+        })
+        .await
     }
 
     fn respond(self, request: &Parts) -> Result<Response, StatusCode> {
@@ -75,12 +102,12 @@ impl Files {
         let file = format!("{}{index}", path.trim_start_matches('/'));
         let (file, found) = self.find_page(file)?;
         match found {
-            Some((cid, Kind::File { bytes })) => match content_type(&file).as_str() {
+            Some((cid, Kind::File { bytes })) => match media_type(&file) {
                 HTML if self.wants_bootstrap(request) => {
                     let page = Html(rhizome_worker::bootstrap(request.uri.query()));
                     Ok(([(header::CACHE_CONTROL, "no-store")], page).into_response())
                 }
-                content_type => self.file(request, cid, bytes, content_type),
+                media_type => self.file(request, cid, bytes, media_type),
             },
             Some((_, Kind::Directory)) if index.is_empty() => {
                 // Relative, because a browser would read `//folder/` as a host name.
@@ -102,8 +129,8 @@ impl Files {
         let Some((cid, Kind::File { bytes })) = self.find("404.html")? else {
             return Err(StatusCode::NOT_FOUND);
         };
-        let page = self.stream(request, cid, 0..bytes)?;
-        Ok((StatusCode::NOT_FOUND, [(header::CONTENT_TYPE, HTML)], page).into_response())
+        let page = self.stream(request, (cid, bytes), 0..bytes, HTML)?;
+        Ok((StatusCode::NOT_FOUND, page).into_response())
     }
 
     /// Falls back to `PATH.html`, because many site generators link to pages without an extension.
@@ -146,14 +173,10 @@ impl Files {
         request: &Parts,
         cid: Cid,
         size: u64,
-        content_type: &str,
+        media_type: &str,
     ) -> Result<Response, StatusCode> {
         let etag = format!("\"{cid}\"");
-        let headers = [
-            (header::ETAG, etag.as_str()),
-            (header::CONTENT_TYPE, content_type),
-            (header::ACCEPT_RANGES, "bytes"),
-        ];
+        let headers = [(header::ETAG, etag.as_str()), (header::ACCEPT_RANGES, "bytes")];
         let cached = header_text(request, "if-none-match");
         if cached.is_some_and(|tags| tags == "*" || tags.contains(&etag)) {
             return Ok((StatusCode::NOT_MODIFIED, headers).into_response());
@@ -161,57 +184,89 @@ impl Files {
         let is_unchanged = header_text(request, "if-range").is_none_or(|tag| tag == etag);
         let asked = header_text(request, "range").filter(|_| is_unchanged);
         Ok(match asked.and_then(|asked| range::select(asked, size)) {
-            None => (headers, self.stream(request, cid, 0..size)?).into_response(),
+            None => {
+                (headers, self.stream(request, (cid, size), 0..size, media_type)?).into_response()
+            }
             Some(part) if part.is_empty() => {
                 let range = [(header::CONTENT_RANGE, format!("bytes */{size}"))];
                 (StatusCode::RANGE_NOT_SATISFIABLE, range).into_response()
             }
             Some(part) => {
                 let range = format!("bytes {}-{}/{size}", part.start, part.end - 1);
-                let body = ([(header::CONTENT_RANGE, range)], self.stream(request, cid, part)?);
+                let body = (
+                    [(header::CONTENT_RANGE, range)],
+                    self.stream(request, (cid, size), part, media_type)?,
+                );
                 (StatusCode::PARTIAL_CONTENT, headers, body).into_response()
             }
         })
     }
 
-    /// Sends one chunk at a time. The first is read now, so that a missing block gets a status.
-    fn stream(self, request: &Parts, cid: Cid, part: Range<u64>) -> Result<Response, StatusCode> {
-        let length = [(header::CONTENT_LENGTH, (part.end - part.start).to_string())];
-        if request.method == Method::HEAD || part.is_empty() {
-            return Ok(length.into_response());
-        }
-        let first = self.chunk(cid, &part).map_err(|_| StatusCode::SERVICE_UNAVAILABLE)?;
-        let rest = part.start + first.len() as u64..part.end;
-        let state = (Self { fetched: None, ..self }, rest);
-        let rest = futures_util::stream::try_unfold(state, move |(files, rest)| async move {
-            if rest.is_empty() {
-                return Ok::<_, ApiError>(None);
-            }
-            let part = rest.clone();
-            let chunk = files.run(move |files| files.chunk(cid, &part)).await?;
-            let rest = rest.start + chunk.len() as u64..rest.end;
-            Ok(Some((chunk, (files, rest))))
+    /// Sends part of a file. The first chunk is read now, so that a missing block gets a status.
+    fn stream(
+        self,
+        request: &Parts,
+        (cid, size): (Cid, u64),
+        part: Range<u64>,
+        media_type: &str,
+    ) -> Result<Response, StatusCode> {
+        let unavailable = |_: ApiError| StatusCode::SERVICE_UNAVAILABLE;
+        let has_body = request.method != Method::HEAD && !part.is_empty();
+        let first = has_body.then(|| self.chunk(cid, &part)).transpose().map_err(unavailable)?;
+        // For a whole file, this shares the chunk above.
+        let content_type = media::content_type(media_type, || {
+            let mut start = self.chunk(cid, &(0..size))?.read(0)?;
+            start.truncate(DECLARATION_BYTES as usize);
+            Ok::<_, ApiError>(start)
         });
-        let chunks = futures_util::StreamExt::chain(futures_util::stream::iter([Ok(first)]), rest);
-        Ok((length, Body::from_stream(chunks)).into_response())
+        let headers = [
+            (header::CONTENT_TYPE, content_type.map_err(unavailable)?),
+            (header::CONTENT_LENGTH, (part.end - part.start).to_string()),
+        ];
+        if !has_body {
+            return Ok(headers.into_response());
+        }
+        let download =
+            Download { files: Self { fetched: Vec::new(), ..self }, cid, rest: part, chunk: first };
+        let pieces = futures_util::stream::try_unfold(download, Download::next_piece);
+        Ok((headers, Body::from_stream(pieces)).into_response())
     }
 
     /// Reads up to the next block boundary.
-    fn chunk(&self, cid: Cid, part: &Range<u64>) -> Result<Vec<u8>, ApiError> {
+    fn chunk(&self, cid: Cid, part: &Range<u64>) -> Result<Arc<Chunk>, ApiError> {
         let to_boundary = CHUNK_BYTES as u64 - part.start % CHUNK_BYTES as u64;
         let length = to_boundary.min(part.end - part.start);
-        let bytes = unixfs::read(self, cid, part.start..part.start + length).map_err(unverified)?;
-        if bytes.len() as u64 != length {
-            return Err(unverified("a file has another size than declared"));
-        }
-        self.served_bytes.fetch_add(length, Ordering::Relaxed);
-        Ok(bytes)
+        let range = part.start..part.start + length;
+        Chunk::open(self.node.dir(), cid, &range, || {
+            let bytes = unixfs::read(self, cid, range.clone()).map_err(unverified)?;
+            if bytes.len() as u64 != length {
+                return Err(unverified("a file has another size than declared"));
+            }
+            Ok(bytes)
+        })
     }
 }
 
-fn content_type(path: &str) -> String {
-    match mime_guess::from_path(path).first_raw().unwrap_or("application/octet-stream") {
-        text if text.starts_with("text/") => format!("{text}; charset=utf-8"),
-        other => other.to_owned(),
+/// The unsent part of a response.
+struct Download {
+    files: Files,
+    cid: Cid,
+    rest: Range<u64>,
+    chunk: Option<Arc<Chunk>>,
+}
+
+impl Download {
+    async fn next_piece(mut self) -> Result<Option<(Bytes, Self)>, ApiError> {
+        let (cid, rest) = (self.cid, self.rest.clone());
+        let chunk = match self.chunk.take() {
+            Some(chunk) => chunk,
+            None if rest.is_empty() => return Ok(None),
+            None => self.files.run(move |files| files.chunk(cid, &rest)).await?,
+        };
+        let piece = Arc::clone(&chunk).piece(self.rest.start).await?;
+        self.rest.start += piece.len() as u64;
+        self.chunk = (self.rest.start < chunk.end()).then_some(chunk);
+        self.files.row.count_served(&self.files.node, piece.len() as u64);
+        Ok(Some((piece, self)))
     }
 }
