@@ -42,10 +42,14 @@ const DEBIAN: [(&str, &str); 12] = [
     ("vim", "vim"),
 ];
 
-/// Extracts promtool into the folder `$0`. Installing its package would start a Prometheus server.
-const UNPACK_PROMTOOL: &str = r#"set -e; mkdir -p "$0"; cd "$0"; apt-get -qq download prometheus
-dpkg-deb --fsys-tarfile prometheus_*.deb | tar -x --strip-components=3 ./usr/bin/promtool
-rm prometheus_*.deb"#;
+/// The executable, its Debian package and its folder there. Installing these would start servers.
+const UNPACKED: [(&str, &str, &str); 3] =
+    [("caddy", "caddy", "bin"), ("nginx", "nginx", "sbin"), ("promtool", "prometheus", "bin")];
+
+/// Extracts a row of [`UNPACKED`] into the folder `$0`.
+const UNPACK: &str = r#"set -e; mkdir -p "$0"; cd "$0"; apt-get -qq download "$2"
+dpkg-deb --fsys-tarfile "$2"_*.deb | tar -x --strip-components=3 "./usr/$3/$1"
+rm "$2"_*.deb"#;
 
 /// Installs the programs that need no root in the target directory, and reports the rest.
 pub fn prepare(checks: &[&Check], root: &Path, is_nightly: bool) {
@@ -72,11 +76,11 @@ pub fn prepare(checks: &[&Check], root: &Path, is_nightly: bool) {
             println!("{output}Tests that need {name} are skipped. They need Python with venv.");
         }
     }
-    if is_missing("promtool") {
-        println!("Installing promtool");
-        let arguments = ["-c", UNPACK_PROMTOOL, &folder(root).display().to_string()];
+    for (name, package, bin) in UNPACKED.into_iter().filter(|(name, ..)| is_missing(name)) {
+        println!("Installing {name}");
+        let arguments = ["-c", UNPACK, &folder(root).display().to_string(), name, package, bin];
         if let Outcome::Failed { output } = Step::program("sh").with(&arguments).run(root, false) {
-            println!("{output}Tests that need promtool are skipped.");
+            println!("{output}Tests that need {name} are skipped.");
         }
     }
     let missing = DEBIAN.into_iter().filter(|(name, _)| is_missing(name));

@@ -51,6 +51,7 @@ pub(super) async fn run(
     let tcp = |address, old| port("TCP", address, old, TcpListener::bind(address).map(drop));
     let mut found = vec![
         ("dns", dns(plan).await),
+        ("sites", sites_dns(&plan.domain).await),
         ("listen", port("UDP", plan.listen, old.listen, UdpSocket::bind(plan.listen).map(drop))),
         ("browsers", tcp(plan.browsers, old.browsers)),
     ];
@@ -103,6 +104,34 @@ async fn dns(plan: &Plan) -> Finding {
     (status, format!("{name} is {} ({remark})", addresses.join(", ")))
 }
 
+/// Only a wildcard record resolves a name that was never used. A host works without it.
+async fn sites_dns(domain: &str) -> Finding {
+    let own = resolve(domain).await;
+    if own.iter().any(|address| address.ip().is_loopback()) {
+        return (
+            Status::Unknown,
+            format!("check the record *.sites.{domain} from another computer"),
+        );
+    }
+    let probe = format!("check-{}.sites.{domain}", rhizome_pod::now_ms());
+    wildcard(domain, &own, &resolve(&probe).await)
+}
+
+async fn resolve(name: &str) -> Vec<SocketAddr> {
+    tokio::net::lookup_host((name, 0)).await.into_iter().flatten().collect()
+}
+
+fn wildcard(domain: &str, own: &[SocketAddr], found: &[SocketAddr]) -> Finding {
+    let (status, state) = if found.is_empty() {
+        (Status::Warning, "has no DNS record; add one, or published sites are unreachable")
+    } else if found.iter().all(|address| own.contains(address)) {
+        (Status::Ok, "points to the same server")
+    } else {
+        (Status::Warning, "points to another address, so published sites may be unreachable")
+    };
+    (status, format!("*.sites.{domain} {state}"))
+}
+
 fn port(protocol: &str, address: SocketAddr, is_ours: bool, bound: io::Result<()>) -> Finding {
     let (status, state) = match bound.map_err(|error| error.kind()) {
         Ok(()) => (Status::Ok, "is free".to_owned()),
@@ -147,4 +176,16 @@ fn unusable_setting(plan: &Plan, context: &Context) -> Result<Option<String>, Ap
     let mut overridden = edit::overridden(&context.dir)?.into_iter();
     let key = overridden.find(|key| plan.settings.contains_key(key.as_str()));
     Ok(key.map(|key| format!("an environment variable overrides {key}; unset it")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_wildcard_must_resolve_to_the_domains_addresses() {
+        let [own, other] = [1, 2].map(|last| SocketAddr::from(([192, 0, 2, last], 0)));
+        let is_ok = |found: &[SocketAddr]| wildcard("a.org", &[own], found).0 == Status::Ok;
+        assert_eq!([is_ok(&[own]), is_ok(&[]), is_ok(&[own, other])], [true, false, false]);
+    }
 }

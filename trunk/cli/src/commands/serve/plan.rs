@@ -76,25 +76,8 @@ impl Plan {
 
     pub(super) fn proxy_config(&self) -> Option<String> {
         let Self { domain, browsers, http: None, .. } = self else { return None };
-        Some(format!(
-            r#"# Caddy
-{domain} {{
-  reverse_proxy {browsers}
-}}
-
-# nginx, in the HTTPS server block of {domain}
-location / {{
-  proxy_pass http://{browsers};
-  proxy_http_version 1.1;
-  proxy_set_header Host $http_host;
-  proxy_set_header Upgrade $http_upgrade;
-  proxy_set_header Connection $http_connection;
-  proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
-  proxy_read_timeout 1h;
-}}
-
-"#
-        ))
+        let template = concat!(include_str!("Caddyfile"), "\n", include_str!("nginx.conf"), "\n");
+        Some(template.replace("{domain}", domain).replace("{browsers}", &browsers.to_string()))
     }
 }
 
