@@ -2,6 +2,7 @@
 
 use super::client::SiteClient;
 use super::keyring::{self, Keys, SiteKey};
+use super::staleness;
 use crate::protocol::Action;
 use crate::release::{DAY_MS, Release, VALIDITY_MS};
 use crate::unverified;
@@ -13,15 +14,18 @@ use rhizome_node::{Identity, Node};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 /// Renewing early leaves nearly the whole validity for a time when all devices are off.
 const RENEW_AFTER_MS: u64 = 7 * DAY_MS;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
-/// Minimum time between two checks on an unstable connection.
-const RECONNECT_PAUSE: Duration = Duration::from_secs(1);
+/// A notice such as a pending certificate can end soon. The interval doubles while it lasts.
+const NOTICE_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Minimum time between two checks, as on an unstable connection.
+const SETTLE_PAUSE: Duration = Duration::from_secs(1);
 
 /// Minimum time between two looks for a first site while the identity is being written.
 const KEYRING_INTERVAL: Duration = Duration::from_secs(30);
@@ -30,13 +34,17 @@ const KEYRING_INTERVAL: Duration = Duration::from_secs(30);
 pub(crate) async fn run(node: Node, identity: Arc<Identity>) {
     let renewing = async {
         let mut pulse = identity.handle.pulse();
+        let (mut changes, mut pause) = (staleness::changes(&node), NOTICE_INTERVAL);
         loop {
             let keys = keyring::current(&identity)
                 .inspect_err(|error| tracing::warn!(%error, "cannot read the site keys"))
                 .unwrap_or_default();
             if keys.is_empty() {
                 let _ = pulse.changed().await;
-                sleep(KEYRING_INTERVAL).await;
+                tokio::select! {
+                    () = sleep(KEYRING_INTERVAL) => {}
+                    _ = changes.changed() => sleep(SETTLE_PAUSE).await,
+                }
                 continue;
             }
             let before = connections(&identity, &keys);
@@ -59,8 +67,14 @@ pub(crate) async fn run(node: Node, identity: Arc<Identity>) {
                     && pulse.changed().await.is_ok()
                 {}
             };
-            let _ = timeout(CHECK_INTERVAL, reconnected).await;
-            sleep(RECONNECT_PAUSE).await;
+            let has_notice = keys.iter().any(|key| staleness::finding(&node, key).is_some());
+            let wait = if has_notice { pause } else { CHECK_INTERVAL };
+            pause = tokio::select! {
+                () = sleep(wait) => CHECK_INTERVAL.min(2 * pause),
+                () = reconnected => NOTICE_INTERVAL,
+                _ = changes.changed() => NOTICE_INTERVAL,
+            };
+            sleep(SETTLE_PAUSE).await;
         }
     };
     let _: Result<(), _> = identity.handle.while_open(renewing).await;

@@ -11,15 +11,20 @@ use rhizome_node::Node;
 use rhizome_node::holdings::SITE;
 use std::collections::BTreeMap;
 use std::sync::Mutex;
+use tokio::sync::watch;
 
 /// The latest notice for each site key, so that `status` needs no request.
 #[derive(Default)]
-pub(crate) struct Notices(Mutex<BTreeMap<Name, Notice>>);
+pub(crate) struct Notices {
+    by_key: Mutex<BTreeMap<Name, Notice>>,
+    changes: watch::Sender<()>,
+}
 
 struct Notice {
     /// The key's `sequence` and `published`. A change on any device voids the notice.
     version: (u64, bool),
     text: String,
+    is_stale: bool,
 }
 
 /// Remembers and returns what the owner should know about a site. `key` must have been read before
@@ -29,25 +34,35 @@ pub(super) fn observe(node: &Node, key: &SiteKey, status: Option<&Status>) -> Op
         status.map_or((SiteState::Unpublished, 0), |it| (it.state, it.sequence));
     let from_host =
         status.and_then(|it| it.reason.clone()).filter(|_| state == SiteState::Published);
-    let text = compare(key, state, sequence).or(from_host);
-    let (mut notices, version) = (lock(&node.state::<Notices>().0), (key.sequence, key.published));
+    let difference = compare(key, state, sequence);
+    let (is_stale, text) = (difference.is_some(), difference.or(from_host));
+    let (mut notices, version) =
+        (lock(&node.state::<Notices>().by_key), (key.sequence, key.published));
     match text.clone() {
-        Some(text) => notices.insert(key.public(), Notice { version, text }),
+        Some(text) => notices.insert(key.public(), Notice { version, text, is_stale }),
         None => notices.remove(&key.public()),
     };
     text
 }
 
+/// Drops the notice of a site that this device has just changed.
 pub(super) fn forget(node: &Node, key: &SiteKey) {
-    lock(&node.state::<Notices>().0).remove(&key.public());
+    lock(&node.state::<Notices>().by_key).remove(&key.public());
+    node.state::<Notices>().changes.send_replace(());
+}
+
+/// Signals each call of [`forget`].
+pub(super) fn changes(node: &Node) -> watch::Receiver<()> {
+    node.state::<Notices>().changes.subscribe()
 }
 
 /// The warning about a site, as of the last contact with its host.
 pub(super) fn finding(node: &Node, key: &SiteKey) -> Option<Finding> {
-    let notices = lock(&node.state::<Notices>().0);
+    let notices = lock(&node.state::<Notices>().by_key);
     let notice =
         notices.get(&key.public()).filter(|it| it.version == (key.sequence, key.published))?;
     let action = match key.published {
+        _ if !notice.is_stale => "rhizome site list".to_owned(),
         true => format!("rhizome site publish FOLDER --name {}", word(&key.name)),
         false => format!("rhizome site unpublish {}", word(&key.name)),
     };
