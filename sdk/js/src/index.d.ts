@@ -87,6 +87,8 @@ export interface Status {
   damaged: boolean;
   /** There if a reform went on from before the history that this device has: it hears nothing new until it is linked again. */
   overruled?: true;
+  /** Present if this version of the SDK is too old to apply further changes. */
+  outdated?: true;
 }
 
 export class Rhizome {

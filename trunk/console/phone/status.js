@@ -119,6 +119,7 @@ export function unsentText(status) {
 /** @param {Held} space */
 function spaceAlarm({ name, state: membership, sync }) {
   if (membership === 'unavailable' || sync?.damaged) return `This browser’s copy of space ${name} is damaged.`;
+  if (sync?.outdated) return `Update this app to continue syncing space ${name}.`;
   if (sync?.alarms || sync?.overruled) return `Space ${name} has contradictory data. Check Rhizome on your computer.`;
   return undefined;
 }
@@ -139,6 +140,7 @@ export function assess(status) {
   const [sync, unsent] = [syncOf(status), unsentText(status)];
   if (sync.removed) return state('bad', 'Removed', 'This device was removed and no longer syncs.');
   if (sync.overruled) return state('bad', 'Needs attention', 'Link this device again to continue syncing.');
+  if (sync.outdated) return state('bad', 'Needs attention', 'Update this app to continue syncing.');
   if (sync.damaged) return state('bad', 'Needs attention', 'Some data in this browser is damaged.');
   if (sync.alarms > 0) {
     return state('bad', 'Needs attention', 'A device sent contradictory data. Check Rhizome on your computer.');

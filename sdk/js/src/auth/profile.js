@@ -13,20 +13,7 @@ const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567';
 
 /** @param {Records} records */
 export async function profilePath(records) {
-  return `users/${(await member(records))?.uid ?? 'owner'}`;
-}
-
-/**
- * The user as the space's other members know them. The identity id must not appear in a space.
- *
- * @param {Records} records
- */
-async function member({ db }) {
-  const { identity, space } = await db._open();
-  if (!space) return undefined;
-  /** @type {{ member: string, members: { me: boolean, name: string }[] }} */
-  const info = await identity.ask('space.show', JSON.stringify({ space }));
-  return { uid: info.member, displayName: info.members.find(({ me }) => me)?.name ?? null };
+  return `users/${(await records.member())?.uid ?? 'owner'}`;
 }
 
 /** @param {Records} records */
@@ -52,7 +39,7 @@ export async function ensureProfile(records) {
   await records.catchUp();
   const known = await readProfile(records);
   if (known) return { profile: known, isNewUser: false };
-  const user = (await member(records)) ?? { uid: await identityId(records), displayName: null };
+  const user = (await records.member()) ?? { uid: await identityId(records), displayName: null };
   /** @type {Profile} */
   const fields = { v: VERSION, ...user, photoURL: null };
   await records.write([{ op: 'create', path: await profilePath(records), fields }]).catch((error) => {

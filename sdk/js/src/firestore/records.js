@@ -35,6 +35,15 @@ export class Records {
     return (await this.#backend()).ask(method, `{"app":${JSON.stringify(this.#app)},${fields}}`);
   }
 
+  /** The user as the space's other members know them. The identity id must not appear in a space. */
+  async member() {
+    const { identity, space } = await this.db._open();
+    if (!space) return undefined;
+    /** @type {{ member: string, members: { me: boolean, name: string }[] }} */
+    const info = await identity.ask('space.show', JSON.stringify({ space }));
+    return { uid: info.member, displayName: info.members.find(({ me }) => me)?.name ?? null };
+  }
+
   /** Waits for changes from other devices, unless they are unreachable. */
   async catchUp() {
     const { isCurrent, isOffline } = await this.db._standing();

@@ -40,6 +40,21 @@ export interface InviteOptions {
   baseUrl?: string;
 }
 
+/** `writers` includes the owners. `author` is the member that the document's author field names. */
+export type WriteGroup = 'author' | 'owners' | 'writers';
+
+/** Who may write a collection. An omitted or empty list means nobody. */
+export interface WriteRule {
+  /** The field that must hold the creator's member id and cannot change. `__name__` is the document id. */
+  author?: string;
+  create?: readonly WriteGroup[];
+  update?: readonly WriteGroup[];
+  delete?: readonly WriteGroup[];
+}
+
+/** Rules by collection path, with `*` for each id. Other collections follow `default`, or stay open. */
+export type WriteRules = Record<string, WriteRule>;
+
 /** The spaces of an identity. `memberName` is the name that other members see. */
 export interface Spaces {
   /** With an own replica, the identity needs a cloud peer. */
@@ -65,6 +80,13 @@ export interface Space extends Pick<Rhizome, 'connect' | 'files' | 'status' | 'w
   /** Revokes an invite, given its id or link. */
   uninvite(invite: string): Promise<SpaceInfo>;
   setRole(member: string, role: Role): Promise<SpaceInfo>;
+  /** An app's committed write rules. */
+  rules(app: string): Promise<WriteRules>;
+  /**
+   * Replaces an app's write rules; `{}` removes them. Needs an owner who is online. With `force`,
+   * outdated devices stop syncing the space until they are updated.
+   */
+  setRules(app: string, rules: WriteRules, options?: { force?: boolean }): Promise<void>;
   /** Also revokes all invites and rotates the keys. */
   remove(member: string): Promise<SpaceInfo>;
   /** Changes only this member's name for the space. */

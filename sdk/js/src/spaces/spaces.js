@@ -2,7 +2,7 @@
 
 /** @import { Attachment, ConnectOptions, Status, TransferOptions, UploadOptions } from '../index.js' */
 /** @import { Backend } from '../views/internal.js' */
-/** @import { InviteOptions, Role, SpaceInfo } from './index.js' */
+/** @import { InviteOptions, Role, SpaceInfo, WriteRules } from './index.js' */
 import { checkFunction, nameOf } from '../arguments.js';
 import { downloadAttachment, uploadAttachment } from '../attachments.js';
 import { Database } from '../database.js';
@@ -121,6 +121,21 @@ export class Space {
   /** @param {string} member @param {Role} role */
   async setRole(member, role) {
     return toInfo(await this.#ask('role', { member, role }));
+  }
+
+  /** @param {string} app */
+  async rules(app) {
+    /** @type {{ rules: WriteRules }} */
+    const { rules } = await this.#ask('rules.get', { app: nameOf('rules(): app', app) });
+    return rules;
+  }
+
+  /** @param {string} app @param {WriteRules} rules @param {object} [options] */
+  async setRules(app, rules, options) {
+    const fields = requestFields('setRules', options, ['force']);
+    // JSON would drop an undefined rule, and leave its collection open.
+    const json = JSON.stringify(rules, (_, value) => value ?? null);
+    await this.#ask('rules.set', { app: nameOf('setRules(): app', app), rules: JSON.parse(json), ...fields });
   }
 
   /** @param {string} member */

@@ -13,6 +13,7 @@ import { PRIVATE } from './url.js';
 
 const VERSION = 2;
 const EDIT_VERSION = 1;
+const WRITE_DENIED = 'RZ-0504';
 
 /** Version 1 stores the contents in documents of this size. */
 const CHUNK_BYTES = 512 << 10;
@@ -32,11 +33,11 @@ const chunksOf = ({ generation, size }) => Array.from({ length: Math.ceil(size /
 /** @type {(path: string) => import('../firestore/records.js').Write} */
 const deletion = (path) => ({ op: 'delete', path });
 
-/** @type {(fields: unknown) => { metadata: FullMetadata, attachment?: import('../index.js').Attachment }} */
+/** @type {(fields: unknown) => { metadata: FullMetadata, attachment?: import('../index.js').Attachment, uid?: string }} */
 const fileOf = (fields) => {
-  const { v, metadata, file: [json, attachment] = [metadata] } = Object(fields);
+  const { v, uid, metadata, file: [json, attachment] = [metadata] } = Object(fields);
   if (v !== 1 && v !== VERSION) throw storageError('unknown', `the stored file has version ${v}; upgrade the SDK`);
-  return { metadata: JSON.parse(json), attachment };
+  return { metadata: JSON.parse(json), attachment, uid: /^[a-z0-9]+$/.test(uid) ? uid : undefined };
 };
 
 /**
@@ -85,9 +86,13 @@ export class Files {
     throw storageError('invalid-url', 'the download URL belongs to another project or space');
   }
 
-  /** Edits have their own record, so that they cannot undo another device's concurrent upload. */
-  #editPath() {
-    return `${this.#path()}/edits/metadata`;
+  /**
+   * Edits have their own record, so that they cannot undo another device's concurrent upload. In a
+   * space its id is the uploader's, so that a write rule can reserve it for that member.
+   * @param {{ uid?: string }} file
+   */
+  #editPath({ uid = 'metadata' }) {
+    return `${this.#path()}/edits/${uid}`;
   }
 
   #path() {
@@ -109,9 +114,10 @@ export class Files {
   updateMetadata(changes) {
     const { db } = this.#records;
     const edit = Promise.allSettled([lastEdits.get(db)]).then(async () => {
-      const metadata = editMetadata(await this.metadata(), changes, new Date().toISOString());
+      const file = await this.#file();
+      const metadata = editMetadata(file.metadata, changes, new Date().toISOString());
       const fields = { v: EDIT_VERSION, metadata: JSON.stringify(metadata) };
-      await this.#records.write([{ op: 'set', path: this.#editPath(), fields }]);
+      await this.#commit([{ op: 'set', path: this.#editPath(file), fields }]);
       return metadata;
     });
     lastEdits.set(db, edit);
@@ -123,7 +129,8 @@ export class Files {
     await this.#records.catchUp();
     const fields = await this.#records.get(this.#path());
     if (!fields) throw storageError('object-not-found', `file '${this.#fullPath}' does not exist on this device`);
-    const [file, edit] = [fileOf(fields), await this.#records.get(this.#editPath())];
+    const file = fileOf(fields);
+    const edit = await this.#records.get(this.#editPath(file));
     if (!edit) return file;
     const { v, metadata: json } = Object(edit);
     if (v !== EDIT_VERSION) {
@@ -171,8 +178,10 @@ export class Files {
     await this.#checkOrigin();
     const options = { name: metadata.name.match(/.{0,63}$/su)?.[0], type: 'application/octet-stream', onProgress: progress };
     const attachment = await uploadAttachment(await this.#records.db._open(), blob, options);
+    const member = await this.#records.member();
     // One array, so that concurrent uploads on two devices cannot merge into a mixture.
-    await this.#replace({ op: 'set', path, fields: { v: VERSION, file: [JSON.stringify(metadata), attachment] } });
+    const file = [JSON.stringify(metadata), attachment];
+    await this.#replace({ op: 'set', path, fields: { v: VERSION, file, ...(member && { uid: member.uid }) } });
   }
 
   async delete() {
@@ -184,7 +193,17 @@ export class Files {
   async #replace(write) {
     const old = await this.#records.get(write.path).then((fields) => (fields ? fileOf(fields) : undefined));
     const chunks = old && !old.attachment ? chunksOf(old.metadata) : [];
-    const edits = old && (await this.#records.get(this.#editPath())) ? [this.#editPath()] : [];
-    await this.#records.write([write, ...[...chunks, ...edits].map(deletion)]);
+    const edits = old && (await this.#records.get(this.#editPath(old))) ? [this.#editPath(old)] : [];
+    await this.#commit([write, ...[...chunks, ...edits].map(deletion)]);
+  }
+
+  /** @param {import('../firestore/records.js').Write[]} writes */
+  async #commit(writes) {
+    try {
+      await this.#records.write(writes);
+    } catch (error) {
+      if (Object(error).id !== WRITE_DENIED) throw error;
+      throw storageError('unauthorized', `the space's write rules deny this change to file '${this.#fullPath}'`);
+    }
   }
 }
