@@ -75,6 +75,7 @@ const STORED: &[(&str, &str, u32)] = &[
     ("car", "root/store/fixtures/segment-1.car", 5),
     ("backup", "trunk/enroll/fixtures/backup-v2.car", 4),
     ("document", "trunk/doc/fixtures/batch-v1.cbor", 1),
+    ("document", "trunk/doc/fixtures/write-rules-v1.cbor", 1),
     ("document", "trunk/doc/fixtures/document-v1.bin", 1),
     ("document", "trunk/doc/fixtures/document-v3.bin", 1),
     ("document", "trunk/doc/fixtures/text-edit.bin", 1),

@@ -99,6 +99,7 @@ pub fn stepped(world: &World, at: usize) {
 pub fn acted(world: &mut World) {
     states::check(world);
     causes::check(world);
+    crate::spaces::rules::check(world, false);
 }
 
 /// The world has healed: asked once.

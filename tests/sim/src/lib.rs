@@ -72,7 +72,7 @@ pub fn run(seed: u64, kind: Kind) -> (Counts, blake3::Hash) {
 pub const fn acts(kind: Kind) -> u64 {
     match kind {
         Kind::Registers => REGISTER_ACTS,
-        Kind::Spaces => SPACE_ACTS,
+        Kind::Spaces | Kind::Rules => SPACE_ACTS,
         Kind::Files => FILE_ACTS,
         Kind::Collected => ACTS / 2,
         _ => ACTS,
@@ -90,7 +90,8 @@ pub fn run_acts(seed: u64, kind: Kind, acts: u64) -> (Counts, blake3::Hash) {
     let first = kinds[usize::try_from(seed % merge_rules::FOLD_1_SEEDS % 3).unwrap_or(0)];
     let mut world = World::new(seed, first);
     world.kind = kind;
-    if kind == Kind::Spaces {
+    if kind.is_space() {
+        world.ruled = (kind == Kind::Rules).then(Default::default);
         spaces::run(&mut world, acts);
     } else if kind == Kind::Files {
         files::run(&mut world, acts);

@@ -94,6 +94,9 @@ struct Worlds {
     /// Members join and are removed from a space, which a thief and a former owner attack.
     #[arg(long)]
     spaces: bool,
+    /// Like --spaces, with changing write rules and roles, and forged writes.
+    #[arg(long)]
+    rules: bool,
     /// Run each attack script for each seed and print the results.
     #[arg(long)]
     hostile: bool,
@@ -115,6 +118,7 @@ impl Worlds {
             (self.copied, Kind::Copied),
             (self.registers, Kind::Registers),
             (self.spaces, Kind::Spaces),
+            (self.rules, Kind::Rules),
         ];
         kinds.into_iter().find(|(is, _)| *is).map_or(Kind::Plain, |(_, kind)| kind)
     }

@@ -72,6 +72,10 @@ pub struct Counts {
     pub refused_operations: u64,
     /// Times that a device was asked what it shows of another one's counting.
     pub looks: u64,
+    /// Writes to ruled collections, and rule changes.
+    pub ruled_writes: u64,
+    /// Those that were denied before the space lost its voter.
+    pub denials: u64,
 }
 
 impl Counts {
@@ -117,6 +121,8 @@ impl AddAssign for Counts {
         self.operations += other.operations;
         self.refused_operations += other.refused_operations;
         self.looks += other.looks;
+        self.ruled_writes += other.ruled_writes;
+        self.denials += other.denials;
     }
 }
 
@@ -152,6 +158,9 @@ impl fmt::Display for Counts {
         if let Self { files: files @ 1.., lost_with_host, evicted, requested, .. } = self {
             writeln!(f, "files saved     {files:>10}  {lost_with_host} lost with a host")?;
             writeln!(f, "blocks evicted  {evicted:>10}  {requested} requested on demand")?;
+        }
+        if let Self { ruled_writes: writes @ 1.., denials, .. } = self {
+            writeln!(f, "ruled writes    {writes:>10}  at least {denials} denied")?;
         }
         writeln!(f, "network faults  {:>10}", self.cuts)?;
         writeln!(f, "crashes         {:>10}  {} with index loss", self.crashes, self.index_losses)?;

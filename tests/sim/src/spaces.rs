@@ -4,6 +4,7 @@
 mod backup;
 mod loss;
 mod people;
+pub(crate) mod rules;
 
 pub(crate) use self::loss::maintain;
 use self::people::{FOUNDER, Person, Space};
@@ -28,6 +29,9 @@ pub(crate) fn run(world: &mut World, acts: u64) {
     space.meet(FOUNDER, owner.device);
     space.pause();
     let writer = space.join(Role::Writer);
+    if space.world.ruled.is_some() {
+        rules::switch(&mut space, writer.id());
+    }
     let mut episodes = vec![0, 1, 2];
     while !episodes.is_empty() {
         space.pause();
@@ -40,6 +44,9 @@ pub(crate) fn run(world: &mut World, acts: u64) {
     space.pause();
     heal(space.world);
     space.check();
+    if space.world.ruled.is_some() {
+        rules::change_roles(&mut space);
+    }
     loss::run(&mut space);
     space.check();
 }

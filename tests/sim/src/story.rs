@@ -61,11 +61,13 @@ pub enum Kind {
     Spaces,
     /// Files expire and are evicted, while the host is rolled back and then lost.
     Files,
+    /// As [`Kind::Spaces`], with changing write rules and roles.
+    Rules,
 }
 
 impl Kind {
     /// All of them.
-    pub const ALL: [Self; 14] = [
+    pub const ALL: [Self; 15] = [
         Self::Plain,
         Self::Contested,
         Self::Lost,
@@ -80,6 +82,7 @@ impl Kind {
         Self::Registers,
         Self::Spaces,
         Self::Files,
+        Self::Rules,
     ];
 
     /// What it is called on the command line and in `seeds.txt`.
@@ -100,6 +103,7 @@ impl Kind {
             Self::Registers => "registers",
             Self::Spaces => "spaces",
             Self::Files => "files",
+            Self::Rules => "rules",
         }
     }
 
@@ -107,6 +111,12 @@ impl Kind {
     #[must_use]
     pub const fn prunes(self) -> bool {
         matches!(self, Self::Pruned | Self::Collected | Self::Worn | Self::Overtaken | Self::Copied)
+    }
+
+    /// Whether the devices share a space instead of an identity.
+    #[must_use]
+    pub const fn is_space(self) -> bool {
+        matches!(self, Self::Spaces | Self::Rules)
     }
 
     /// Whether disks go bad.
@@ -195,7 +205,7 @@ fn draw(world: &mut World) -> Act {
         Act::Write | Act::Link | Act::PlanVoters if kind == Kind::Files => false,
         Act::Remove => kind == Kind::Contested,
         Act::Lose | Act::Find | Act::Reform => kind == Kind::Lost,
-        Act::Link | Act::PlanVoters => kind != Kind::Spaces,
+        Act::Link | Act::PlanVoters => !kind.is_space(),
         Act::Join => kind == Kind::Joined,
         Act::Checkpoint | Act::Prune | Act::Season | Act::Away => kind.prunes(),
         Act::Attach | Act::Release | Act::Sweep => kind == Kind::Collected,
@@ -548,7 +558,7 @@ pub fn heal(world: &mut World) {
     while world.now_ms < until {
         if world.kind == Kind::Lost {
             lost::mend(world, round);
-        } else if world.kind == Kind::Spaces {
+        } else if world.kind.is_space() {
             crate::spaces::maintain(world);
         } else {
             lost::replace_removed_voters(world, round);

@@ -74,6 +74,8 @@ pub struct World {
     pub backup: Backup,
     /// The member keys in the keyring of a space's founder, once a copy has taken over.
     pub(crate) keyring: Vec<DeviceKeys>,
+    /// The state of the `--rules` scenario.
+    pub(crate) ruled: Option<crate::spaces::rules::RuledWrites>,
     /// Who let each device in.
     admitters: BTreeMap<DeviceId, DeviceId>,
     /// What is on its way.
@@ -142,6 +144,7 @@ impl World {
             earlier: Vec::new(),
             backup: Backup::default(),
             keyring: Vec::new(),
+            ruled: None,
             admitters: BTreeMap::new(),
             network: Network::default(),
             groups: Groups::default(),
@@ -512,6 +515,7 @@ impl World {
         let took = self.step(at, vec![Input::Write(write)]);
         invariants::answered(self, ticket.0, at, took, keys);
         self.counts.writes += 1;
+        crate::spaces::rules::write(self, at);
     }
 
     /// A number that no other command has.

@@ -37,6 +37,7 @@ const WORLDS: &[Worlds] = &[
     Worlds { flag: Some("--overtaken"), daily: 1, long: 1_000, harder: false },
     Worlds { flag: Some("--copied"), daily: 1, long: 1_000, harder: false },
     Worlds { flag: Some("--spaces"), daily: 6, long: 1_000, harder: false },
+    Worlds { flag: Some("--rules"), daily: 2, long: 500, harder: false },
     Worlds { flag: Some("--registers"), daily: 1, long: 1_000, harder: false },
     Worlds { flag: Some("--hostile"), daily: 1, long: 60, harder: false },
     Worlds { flag: Some("--voters"), daily: 1, long: 5_000, harder: false },
@@ -55,7 +56,7 @@ const OLDER_RULES_SEEDS: [u64; 2] = [500_000, 10_000_000];
 const OLDER_RULES_DIVISOR: u64 = 5;
 
 /// The scenarios whose seeds do not select merge rules.
-const FIXED_RULES: [Option<&str>; 2] = [Some("--spaces"), Some("--voters")];
+const FIXED_RULES: [Option<&str>; 3] = [Some("--spaces"), Some("--rules"), Some("--voters")];
 
 const PROGRAM: &str = "rhizome-sim";
 

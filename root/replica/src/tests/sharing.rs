@@ -5,6 +5,7 @@ mod hostile;
 mod membership;
 mod recovery;
 mod stranded;
+mod write_rules;
 
 use super::world::{World, node};
 use crate::*;

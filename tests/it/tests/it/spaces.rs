@@ -13,6 +13,7 @@ mod members;
 mod pins;
 mod proposals;
 mod reducers;
+mod rules;
 mod sdk;
 mod search;
 mod status;

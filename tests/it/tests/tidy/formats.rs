@@ -87,6 +87,7 @@ const FORMATS: &[(&str, &str, &str)] = &[
 /// Formats that are no block of ours, hence without a kind.
 const OTHERS: &[(&str, &str)] = &[
     ("gateway.md", "trunk/gateway/fixtures/gateway-v1.json"),
+    ("write-rules.md", "trunk/doc/fixtures/write-rules-v1.cbor"),
     ("ipfs.md", "root/ipfs/fixtures/kubo.ipns-record"),
     ("mirror.md", "trunk/mirror/fixtures/mirror-state-v1.json"),
     ("apps.md", "trunk/service/fixtures/apps-v1.json"),

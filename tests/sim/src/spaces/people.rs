@@ -180,6 +180,7 @@ impl<'a> Space<'a> {
     /// Checks the membership, and that old keys are useless even with the complete control log.
     pub fn check(&self) {
         crate::invariants::agreed(self.world);
+        super::rules::check(self.world, true);
         crate::invariants::cut_offs_hold(self.world);
         let state = self.state(self.founder);
         for (at, device) in self.world.devices.iter().enumerate() {

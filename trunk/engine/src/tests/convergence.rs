@@ -1,6 +1,8 @@
 //! Replicas that were sent the same have equal state hashes, in whatever order and however often
 //! it came, and whatever was withheld from all of them.
 
+mod write_rules;
+
 use super::random_writes::{self, Dice, PATHS};
 use super::*;
 use rhizome_identity::{Acceptance, DeviceId};

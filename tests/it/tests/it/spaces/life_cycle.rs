@@ -61,6 +61,10 @@ impl Scene {
             match row.outcome(event) {
                 Outcome::Survives => until(&cell, PATIENCE, async || row.read(self)).await,
                 Outcome::Reported => assert!(report.contains(row.holding().1), "{cell}: {report}"),
+                Outcome::NotExported => {
+                    let readme = std::fs::read_to_string(self.path("out/README.md")).unwrap();
+                    assert!(readme.contains("write rules"), "{cell}: {readme}");
+                }
                 Outcome::StaysDeleted => rows::assert_deleted(self),
             }
         }

@@ -16,7 +16,8 @@ use std::io::Write;
 const NAME: &str = "README.md";
 
 const SPACES: &str = "
-Each space becomes a new one without members; skip its two commands if you can rejoin it.
+Each space becomes a new one without members or write rules; skip its two commands if you can
+rejoin it.
 Bound documents are also in the top-level `documents.jsonl`, and return as private documents.
 ";
 

@@ -13,6 +13,7 @@ pub enum Row {
     DeletedDocument,
     OwnedSpace,
     SpaceAttachment,
+    WriteRules,
     LocalSpace,
     JoinedSpace,
     BoundDocument,
@@ -23,13 +24,14 @@ pub enum Row {
     EvictedFile,
 }
 
-pub const ROWS: [Row; 13] = [
+pub const ROWS: [Row; 14] = [
     Row::Document,
     Row::Attachment,
     Row::Groupware,
     Row::DeletedDocument,
     Row::OwnedSpace,
     Row::SpaceAttachment,
+    Row::WriteRules,
     Row::LocalSpace,
     Row::JoinedSpace,
     Row::BoundDocument,
@@ -47,6 +49,8 @@ pub enum Outcome {
     Reported,
     /// The copy holds only current documents, and must not revive a deleted one.
     StaysDeleted,
+    /// The export's README states that it lacks them, like the members that they refer to.
+    NotExported,
 }
 
 const PICTURE: [u8; 5_000] = [7; 5_000];
@@ -59,7 +63,7 @@ impl Row {
             Self::Document | Self::Attachment | Self::Groupware | Self::DeletedDocument => {
                 ("identity", "Ana")
             }
-            Self::OwnedSpace | Self::SpaceAttachment => ("space", "Trip"),
+            Self::OwnedSpace | Self::WriteRules | Self::SpaceAttachment => ("space", "Trip"),
             Self::LocalSpace => ("space", "Diary"),
             Self::JoinedSpace => ("space", "Club"),
             Self::BoundDocument => ("space", "Family"),
@@ -85,6 +89,7 @@ impl Row {
             | (Self::Site, BackupRestore | PinRestore | ExportImport | HostLost) => {
                 Outcome::Reported
             }
+            (Self::WriteRules, ExportImport) => Outcome::NotExported,
             _ => Outcome::Survives,
         }
     }
@@ -111,6 +116,7 @@ impl Row {
             Self::Groupware => return groupware::plant(&scene.ana),
             Self::DeletedDocument => "data set gone/1 v=new\ndata delete gone/1".to_owned(),
             Self::OwnedSpace => format!("space create {name}\n{write}"),
+            Self::WriteRules => super::super::rules::set_command(&scene.world),
             Self::SpaceAttachment => import(" --space Trip"),
             Self::LocalSpace => format!("space create {name} --local\n{write}"),
             Self::JoinedSpace => format!("{}\n{write}", join()),
@@ -162,6 +168,12 @@ impl Row {
             Self::DeletedDocument => {
                 command("data undelete gone --since 1h").and_then(|_| document("gone/1"))
             }
+            Self::WriteRules => {
+                let rules = command("space rules Trip")?;
+                rules["rules"].get("posts").ok_or(rules.to_string())?;
+                let denial = command("data set posts/1 uid=forged --space Trip").unwrap_err();
+                denial.contains("RZ-0504").then_some(()).ok_or(denial)
+            }
             Self::SpaceAttachment => attachment(" --space Trip"),
             Self::OwnedSpace | Self::LocalSpace | Self::JoinedSpace => {
                 document(&format!("plans/1 --space {}", self.holding().1))
@@ -184,6 +196,7 @@ impl Row {
             | Self::Groupware
             | Self::DeletedDocument
             | Self::SpaceAttachment
+            | Self::WriteRules
             | Self::Site
             | Self::File
             | Self::EvictedFile
