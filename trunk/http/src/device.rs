@@ -7,6 +7,7 @@
 #[cfg(feature = "hosting")]
 mod account;
 pub(crate) mod forwarded;
+mod relay;
 mod space;
 mod wire;
 
@@ -35,6 +36,7 @@ use rhizome_node::peers::session::{self, FRAMES_AT_ONCE, OUTBOX_MAX};
 use rhizome_node::peers::{addresses, last_seen, presence};
 use rhizome_replica::Message;
 use rhizome_signup::ACCOUNT_PREFIX;
+use rhizome_signup::relay::RELAY_STREAM;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -226,6 +228,7 @@ async fn carry(
     let (mut batch, mut keepalive) = (Vec::new(), interval(ASKED));
     keepalive.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut present = presence::Outbox::new(identity, device);
+    let mut relay = relay::Relay::default();
     loop {
         tokio::select! {
             biased;
@@ -258,6 +261,7 @@ async fn carry(
                     wire.say(PRESENCE_STREAM, &frame)?;
                 }
             }
+            Some(frame) = relay.next(), if wire.is_idle() => wire.say(RELAY_STREAM, &frame)?,
             news = wire.next() => match news? {
                 News::Frame(SESSION_STREAM | REACH_STREAM, frame) => {
                     let passed = pass_on(node, identity, (device, connection), line, &frame);
@@ -267,6 +271,9 @@ async fn carry(
                 }
                 News::Frame(PRESENCE_STREAM, frame) => {
                     presence::receive(identity, device, frame).await;
+                }
+                News::Frame(RELAY_STREAM, frame) => {
+                    relay.receive(node, identity, device, &frame).await;
                 }
                 _ => {}
             },

@@ -7,7 +7,7 @@ use rhizome_identity::link::Admitter;
 use serde::{Deserialize, Serialize};
 use serde_bytes::{ByteArray, ByteBuf};
 
-/// The stream of a registration, on a pod's sync connection or a browser's account channel.
+/// The stream of a registration, on the admitter's sync connection.
 pub const RELAY_STREAM: u8 = 21;
 
 /// The largest message of a newcomer that is forwarded. Valid ones stay below 2 KiB.

@@ -45,15 +45,6 @@ impl Responder {
         self.handle(frame).await.unwrap_or_else(failed).to_bytes()
     }
 
-    /// The dialled tenant.
-    ///
-    /// # Errors
-    ///
-    /// Fails unless the caller is one of its trusted devices, or its kit.
-    pub async fn tenant(&self) -> Result<Arc<Identity>, ApiError> {
-        self.open(Access::TrustedDevice).await
-    }
-
     async fn handle(&self, frame: &[u8]) -> Result<Response, ApiError> {
         let (node, caller, done) = (&self.node, self.caller, |()| Response::Done);
         match Request::from_bytes(frame)? {
@@ -81,7 +72,7 @@ impl Responder {
                 passkeys::add(node, &tenant, &id, &kit, &label).map(done)
             }
             Request::ListPasskeys => {
-                let tenant = self.tenant().await?.home.folder_name();
+                let tenant = self.open(Access::TrustedDevice).await?.home.folder_name();
                 passkeys::list(node, &tenant).map(Response::Passkeys)
             }
             Request::RemovePasskey { id } => {

@@ -111,17 +111,13 @@ fn route_of(message: &[u8]) -> Option<Route> {
 /// Serves one admitter's registration.
 pub(crate) fn serve(node: Node, stream: PeerStream) -> BoxFuture<'static, ()> {
     Box::pin(async move {
-        // The members of a hosted space are not tenants.
-        let is_space = stream.identity.handle.look(|it, _| it.control().state().is_space()).await;
-        if stream.identity.hosted && matches!(is_space, Ok(false)) {
-            relay(&node, stream).await;
-        }
+        relay(&node, stream).await;
     })
 }
 
 async fn relay(node: &Node, stream: PeerStream) -> Option<()> {
     let PeerStream { identity, device, mut sender, receiver } = stream;
-    let mut listener = RelayListener::new(node, &identity, device);
+    let mut listener = RelayListener::open(node, &identity, device).await?;
     let mut messages = messages(receiver);
     loop {
         let outgoing = tokio::select! {
@@ -145,12 +141,23 @@ pub struct RelayListener {
 }
 
 impl RelayListener {
-    /// The caller must have checked that `device` belongs to `tenant`.
-    #[must_use]
-    pub fn new(node: &Node, tenant: &Identity, device: DeviceId) -> Self {
+    /// `None` unless `tenant` is hosted here. The caller checks that `device` belongs to it.
+    pub async fn open(node: &Node, tenant: &Identity, device: DeviceId) -> Option<Self> {
+        // The members of a hosted space are not tenants.
+        let is_space = tenant.handle.look(|it, _| it.control().state().is_space()).await.ok()?;
+        if is_space || !tenant.hosted {
+            return None;
+        }
         let (owner, (requests, queue)) = ((tenant.id(), device), mpsc::channel(REQUESTS_MAX));
         let access = web_access(node, node.addresses_for(&tenant.home));
-        Self { node: node.clone(), owner, access, requests, queue, newcomers: BTreeMap::new() }
+        Some(Self {
+            node: node.clone(),
+            owner,
+            access,
+            requests,
+            queue,
+            newcomers: BTreeMap::new(),
+        })
     }
 
     /// Handles a message of the admitter, and returns the reply if there is one.
