@@ -10,7 +10,7 @@ use crate::commands::{
     reducer, run, schema, serve, service, snapshot, uninstall,
 };
 use crate::commands::{dav, folder, gateway, mirror};
-use crate::commands::{mcp, proposal, search, site, space};
+use crate::commands::{mcp, proposal, search, site, social, space};
 use crate::demo;
 use clap::{
     Arg, ArgAction, Args, Command as ClapCommand, CommandFactory, FromArgMatches, Parser,
@@ -150,6 +150,9 @@ pub(crate) enum Command {
     /// Publish, roll back and clone public sites.
     #[command(subcommand, arg_required_else_help = true, before_help = site::EXAMPLES)]
     Site(site::SiteCommand),
+    /// Post to the Fediverse from your own account.
+    #[command(subcommand, arg_required_else_help = true, before_help = social::EXAMPLES)]
+    Social(social::SocialCommand),
     /// Run a mirror of a site, or manage the mirrors of your own.
     #[command(subcommand, arg_required_else_help = true, before_help = mirror::EXAMPLES)]
     Mirror(mirror::MirrorCommand),
@@ -244,6 +247,7 @@ impl Command {
             Self::Proposal(command) => command.method(),
             Self::App(command) => command.method(),
             Self::Site(command) => command.method(),
+            Self::Social(command) => command.method(),
             Self::Mirror(command) => command.method(),
             Self::Gateway(command) => command.method(),
             Self::Schema(command) => command.method(),

@@ -39,6 +39,7 @@ pub(crate) mod serve;
 pub(crate) mod service;
 pub(crate) mod site;
 pub(crate) mod snapshot;
+pub(crate) mod social;
 pub(crate) mod space;
 mod status;
 pub(crate) mod sync;
@@ -71,6 +72,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Proposal(command) => proposal::perform(command, context).await,
         Command::App(command) => app::perform(command, context).await,
         Command::Site(command) => site::perform(command, context).await,
+        Command::Social(command) => social::perform(command, context).await,
         Command::Mirror(command) => mirror::perform(command, context).await,
         Command::Gateway(command) => gateway::perform(command, context).await,
         Command::Schema(command) => schema::perform(command, context).await,

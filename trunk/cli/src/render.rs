@@ -30,6 +30,7 @@ pub(crate) mod search;
 pub(crate) mod signup;
 pub(crate) mod site;
 pub(crate) mod snapshot;
+pub(crate) mod social;
 pub(crate) mod space;
 pub(crate) mod status;
 

@@ -11,7 +11,7 @@ mod name;
 pub mod protocol;
 mod release;
 
-pub use device::client::link_to_host;
+pub use device::client::{connect, link_to_host};
 pub use device::clone::clone;
 pub use device::manage::{history, list, rollback, unpublish};
 pub use device::publish::publish;

@@ -13,7 +13,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ),
     (
         "Devices and sharing",
-        &["device", "peer", "identity", "space", "proposal", "app", "mcp", "site"],
+        &["device", "peer", "identity", "space", "proposal", "app", "mcp", "site", "social"],
     ),
     ("Backup and recovery", &["backup", "pin", "recovery", "snapshot"]),
     ("This computer", &["run", "stop", "sync", "config", "service", "completions", "uninstall"]),

@@ -208,6 +208,7 @@ const MAIN_HELP: Expect = expect![[r#"
       app          Authorize, install and revoke apps
       mcp          Serve the data that you allow to an AI assistant, over MCP
       site         Publish, roll back and clone public sites
+      social       Post to the Fediverse from your own account
      Backup and recovery:
       backup       Create, schedule, verify and restore encrypted backups
       pin          Keep audited backups in a folder, an S3 bucket or IPFS

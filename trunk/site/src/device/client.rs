@@ -136,7 +136,12 @@ fn choose(mut hosts: Vec<Member>, keys: &Keys, peer: Option<&str>) -> Result<Mem
     }
 }
 
-async fn connect(identity: &Identity, host: &Member) -> Result<Link, ApiError> {
+/// The connection to a cloud peer, which is dialled if necessary.
+///
+/// # Errors
+///
+/// Fails if the peer is unreachable.
+pub async fn connect(identity: &Identity, host: &Member) -> Result<Link, ApiError> {
     let link = || identity.link(&host.id).filter(|link| link.ended().is_none());
     if link().is_none() {
         identity.wake.notify_one();
