@@ -30,6 +30,7 @@ pub const PURE: &[&str] = &[
     "rhizome-request",
     "rhizome-space",
     "rhizome-lens",
+    "rhizome-activity",
     "rhizome-reduce",
     "rhizome-handlers",
 ];

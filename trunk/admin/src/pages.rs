@@ -8,6 +8,7 @@ mod invitations;
 mod mirrors;
 mod signups;
 mod sites;
+mod social;
 mod tenants;
 mod usage;
 
@@ -23,6 +24,7 @@ pub(crate) const SECTIONS: &[Section] = &[
     signups::SECTION,
     domains::SECTION,
     sites::SECTION,
+    social::SECTION,
     mirrors::SECTION,
     health::SECTION,
     audit::SECTION,

@@ -31,6 +31,7 @@ pub(crate) mod signup;
 pub(crate) mod site;
 pub(crate) mod snapshot;
 pub(crate) mod social;
+pub(crate) mod social_admin;
 pub(crate) mod space;
 pub(crate) mod status;
 

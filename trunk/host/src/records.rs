@@ -121,7 +121,16 @@ pub(crate) fn decode<T: DeserializeOwned>(key: &str, bytes: &[u8]) -> Result<T, 
     }
 }
 
-fn perform<T>(verb: &str, key: &str, call: impl FnOnce() -> io::Result<T>) -> Result<T, ApiError> {
+/// Runs a blocking call on the store, for records that are not typed.
+///
+/// # Errors
+///
+/// Fails if `call` does; the message names `verb` and `key`.
+pub fn perform<T>(
+    verb: &str,
+    key: &str,
+    call: impl FnOnce() -> io::Result<T>,
+) -> Result<T, ApiError> {
     block_in_place(call).map_err(|error| {
         let message = format!("cannot {verb} host record {key}");
         ApiError::new(problem_of(&error), message).caused_by(&error)

@@ -34,6 +34,13 @@ impl Pod {
         #[cfg(feature = "admin")]
         rhizome_admin::mount(&mut site, &options, &settings)?;
         site.mount(rhizome_site::is_site_host, rhizome_site::router());
+        #[cfg(feature = "social")]
+        if options.host {
+            rhizome_social::check_settings(&settings)?;
+            let routes = rhizome_social::router().merge(rhizome_mastodon::router());
+            site.mount(|node, name| rhizome_social::domain_of(node, name).is_some(), routes);
+            site.routes = site.routes.merge(rhizome_social::discovery_routes());
+        }
         let fleet = Fleet::join(&options, &settings)?;
         let configure = |features: &mut Features, options: &PodOptions| {
             features.settings = settings;
@@ -45,6 +52,8 @@ impl Pod {
         };
         let node = Node::start(options, configure).await?;
         rhizome_site::start(&node);
+        #[cfg(feature = "social")]
+        rhizome_social::start(&node);
         site.routes = site.routes.merge(rhizome_gateway::start(&node));
         if let Err(error) = rhizome_http::start_public(&node, site).await {
             // Otherwise the open identities would stay locked until the process exits.

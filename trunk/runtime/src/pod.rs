@@ -33,6 +33,10 @@ pub(crate) fn register(features: &mut Features, options: &PodOptions) {
     rhizome_site::register(features);
     #[cfg(feature = "hosting")]
     rhizome_gateway::register(features, options);
+    #[cfg(feature = "social")]
+    rhizome_social::register(features);
+    #[cfg(feature = "social")]
+    rhizome_posting::register(features);
     rhizome_service::register(features, options);
     #[cfg(feature = "console")]
     rhizome_console::register(features);

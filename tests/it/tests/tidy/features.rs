@@ -16,6 +16,7 @@ const HOSTING: &[&str] = &[
 ];
 const PINS: &[&str] = &["rhizome-pin", "rhizome-pinning"];
 const S3: &[&str] = &["object_store", "rhizome-bucket"];
+const SOCIAL: &[&str] = &["rhizome-mastodon", "rhizome-posting", "rhizome-social"];
 const PAGES: &[&str] = &["rhizome-admin", "rhizome-console"];
 
 /// Asserts which of the optional packages `cargo tree -p ARGUMENTS` lists.
@@ -29,7 +30,7 @@ fn check(arguments: &str, expected: &[&[&str]]) {
         .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let tree = String::from_utf8(output.stdout).unwrap();
-    let mut found = [HOSTING, PINS, S3, PAGES].concat();
+    let mut found = [HOSTING, PINS, S3, PAGES, SOCIAL].concat();
     found.retain(|name| tree.lines().any(|line| line.split(' ').next() == Some(name)));
     assert_eq!(found, expected.concat(), "{arguments}");
 }
@@ -47,4 +48,6 @@ fn default_builds_and_the_pod_keep_hosting_and_pins() {
     check("rhizome-pod", &[HOSTING, PINS, S3]);
     check("rhizome-pod --no-default-features", &[HOSTING, PINS, S3]);
     check("rhizome-pod --features admin,console", &[HOSTING, PINS, S3, PAGES]);
+    check("rhizome-cli --no-default-features", &[HOSTING, PINS, S3, PAGES]);
+    check("rhizome-cli", &[HOSTING, PINS, S3, PAGES, SOCIAL]);
 }

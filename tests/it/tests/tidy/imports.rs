@@ -83,6 +83,7 @@ pub const TABLE: &[Row] = &[
         "trunk/lens",
         &["root/block", "root/log", "trunk/schema", "trunk/doc", "trunk/api", "trunk/request"],
     ),
+    pure("trunk/activity", &[]),
     pure(
         "trunk/reduce",
         &[
@@ -212,6 +213,21 @@ pub const TABLE: &[Row] = &[
         ],
     ),
     io(
+        "trunk/social",
+        &[
+            "root/rate",
+            "root/identity",
+            "root/channel",
+            "root/records",
+            "root/net",
+            "trunk/activity",
+            "trunk/api",
+            "trunk/home",
+            "trunk/node",
+            "trunk/host",
+        ],
+    ),
+    io(
         "trunk/site",
         &[
             "root/block",
@@ -244,6 +260,32 @@ pub const TABLE: &[Row] = &[
             "trunk/node",
             "trunk/enroll",
             "trunk/host",
+        ],
+    ),
+    io(
+        "trunk/mastodon",
+        &["trunk/activity", "trunk/api", "trunk/home", "trunk/node", "trunk/host", "trunk/social"],
+    ),
+    io(
+        "trunk/posting",
+        &[
+            "root/block",
+            "root/seal",
+            "root/identity",
+            "root/replica",
+            "trunk/schema",
+            "trunk/doc",
+            "trunk/import",
+            "trunk/activity",
+            "trunk/api",
+            "trunk/request",
+            "trunk/space",
+            "trunk/home",
+            "trunk/node",
+            "trunk/host",
+            "trunk/site",
+            "trunk/social",
+            "trunk/mastodon",
         ],
     ),
     io(
@@ -387,6 +429,9 @@ pub const TABLE: &[Row] = &[
             "trunk/home",
             "trunk/sharing",
             "trunk/gateway",
+            "trunk/social",
+            "trunk/mastodon",
+            "trunk/posting",
             "trunk/site",
             "trunk/node",
             "trunk/pinning",

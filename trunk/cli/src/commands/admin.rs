@@ -4,6 +4,7 @@ mod backup;
 mod domain;
 mod operations;
 mod signup;
+mod social;
 mod storage;
 
 use crate::config::PodConfig;
@@ -49,6 +50,9 @@ pub(crate) enum AdminCommand {
     /// List and take down tenants' public sites.
     #[command(subcommand, arg_required_else_help = true)]
     Site(super::site::admin::AdminSiteCommand),
+    /// Offer and moderate fediverse accounts.
+    #[command(subcommand, arg_required_else_help = true)]
+    Social(social::AdminSocialCommand),
     /// Store tenants in an S3-compatible bucket that several nodes share.
     #[command(subcommand, arg_required_else_help = true)]
     Storage(storage::StorageCommand),
@@ -189,6 +193,7 @@ impl AdminCommand {
             Self::Tenant(TenantCommand::List { .. }) => TenantList::NAME,
             Self::Mirror(command) => command.method(),
             Self::Site(command) => command.method(),
+            Self::Social(command) => command.method(),
             Self::Storage(command) => command.method(),
             Self::Tenant(TenantCommand::Quota(_)) => TenantQuota::NAME,
             Self::Tenant(TenantCommand::Rename(_)) => TenantRename::NAME,
@@ -211,6 +216,7 @@ pub(super) async fn perform(command: AdminCommand, context: &Context) -> Result<
         AdminCommand::Domain(command) => domain::perform(command, context).await?,
         AdminCommand::Mirror(command) => super::mirror::administer(command, context).await?,
         AdminCommand::Site(command) => command.perform(context).await?,
+        AdminCommand::Social(command) => command.perform(context).await?,
         AdminCommand::Storage(command) => return storage::perform(command, context).await,
         AdminCommand::Tenant(command) => tenant(command, context).await?,
         AdminCommand::Backup(command) => backup::perform(command, context).await?,

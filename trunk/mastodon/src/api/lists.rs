@@ -1,0 +1,109 @@
+//! Timelines, notifications and the other paginated lists.
+
+use super::paging::page;
+use super::{Call, accounts, entities, number};
+use crate::reply::{Failure, Reply};
+use rhizome_activity::{Change, Kind, Notification, Post, State, time};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+pub(super) fn home(call: &Call<'_>) -> Reply {
+    let state = &*call.account.state()?;
+    Ok(page(call, &state.feed.home, |id, item| {
+        state.shows(item).and_then(|_| entities::item(state, id, item))
+    }))
+}
+
+/// The owner's posts, or those of another account that have reached this one.
+pub(super) fn statuses(call: &Call<'_>, id: &str) -> Reply {
+    let (state, params) = (&*call.account.state()?, &call.params);
+    let author = accounts::find(state, id)?;
+    let [pinned, only_media, no_replies, no_boosts] =
+        ["pinned", "only_media", "exclude_replies", "exclude_reblogs"].map(|it| params.is_set(it));
+    let is_excluded = |post: &Post| {
+        let lacks = |tag: &str| !post.tags.iter().any(|it| it.eq_ignore_ascii_case(tag));
+        pinned
+            || (only_media && post.media.is_empty())
+            || (no_replies && post.in_reply_to.is_some())
+            || params.filled("tagged").is_some_and(lacks)
+    };
+    if author == state.address.actor() {
+        return Ok(page(call, &state.own, |id, item| {
+            if is_excluded(state.status(&item.uri)?.post) || (no_boosts && item.booster.is_some()) {
+                return None;
+            }
+            entities::item(state, id, item)
+        }));
+    }
+    Ok(page(call, &state.feed.notes, |id, note| {
+        if note.author != author || is_excluded(&note.post) {
+            return None;
+        }
+        entities::status(state, &state.status_by_id(id)?)
+    }))
+}
+
+pub(super) fn notifications(call: &Call<'_>) -> Reply {
+    let state = &*call.account.state()?;
+    let (included, excluded) = (call.params.list("types"), call.params.list("exclude_types"));
+    let from = call.params.number("account_id");
+    Ok(page(call, &state.feed.notifications, |id, event| {
+        let kind = json!(event.kind);
+        let kind = kind.as_str()?;
+        let is_wanted = (included.is_empty() || included.contains(&kind))
+            && !excluded.contains(&kind)
+            && from.is_none_or(|it| it == rhizome_activity::actor_number(&event.actor));
+        if is_wanted { render_notification(state, id, event) } else { None }
+    }))
+}
+
+pub(super) fn notification(state: &State, id: &str) -> Result<Value, Failure> {
+    let id = number(id)?;
+    let found = state.feed.notifications.get(&id);
+    found.and_then(|it| render_notification(state, id, it)).ok_or_else(Failure::not_found)
+}
+
+fn render_notification(state: &State, id: u64, event: &Notification) -> Option<Value> {
+    let mut body = json!({
+        "id": id.to_string(),
+        "type": event.kind,
+        "created_at": time::format(id >> 16),
+        "account": entities::account(state, &event.actor),
+    });
+    if let Some(uri) = &event.post {
+        body["status"] = entities::status(state, &state.status(uri)?)?;
+    }
+    (!state.hides(&event.actor)).then_some(body)
+}
+
+pub(super) fn dismiss(call: &Call<'_>, id: Option<u64>) -> Result<Value, Failure> {
+    Ok(call.account.commit(|_, _| Ok((vec![Change::Dismiss(id)], json!({}))))?)
+}
+
+/// Liked or bookmarked posts.
+pub(super) fn marked(call: &Call<'_>, kind: Kind) -> Reply {
+    entries(call, kind, &|state, uri| entities::status(state, &state.status(uri)?))
+}
+
+/// Followers or followed accounts. Only the owner's are known.
+pub(super) fn graph(call: &Call<'_>, id: &str, kind: Kind) -> Reply {
+    let is_own = accounts::find(&*call.account.state()?, id)? == call.account.address.actor();
+    accounts(call, kind, |state, actor| match kind {
+        Kind::Follower => is_own && state.is_followed_by(actor),
+        _ => is_own && state.follow(actor).is_some_and(|follow| follow.accepted),
+    })
+}
+
+pub(super) fn accounts(call: &Call<'_>, kind: Kind, keep: impl Fn(&State, &str) -> bool) -> Reply {
+    entries(call, kind, &|state, id| keep(state, id).then(|| entities::account(state, id)))
+}
+
+pub(super) fn domain_blocks(call: &Call<'_>) -> Reply {
+    entries(call, Kind::DomainBlock, &|_, domain| Some(domain.into()))
+}
+
+fn entries(call: &Call<'_>, kind: Kind, render: &dyn Fn(&State, &str) -> Option<Value>) -> Reply {
+    let state = &*call.account.state()?;
+    let keys: BTreeMap<u64, &str> = state.live(kind).map(|(key, entry)| (entry.id, key)).collect();
+    Ok(page(call, &keys, |_, key| render(state, key)))
+}

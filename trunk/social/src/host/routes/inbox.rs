@@ -1,0 +1,140 @@
+//! An account's inbox. It responds with 202 only once the activity's effect is stored.
+
+use super::{Refusal, admission, blocked, excess, not_found, open_account, refusal, unavailable};
+use crate::host::outbound::{Client, Failure};
+use crate::host::{Account, fetch, is_blocked, reports};
+use axum::body::{Body, Bytes, HttpBody, to_bytes};
+use axum::extract::{self, Path, Request};
+use axum::http::StatusCode;
+use rhizome_activity::inbox::{self, Rejection};
+use rhizome_activity::limits::INBOX_BYTES_MAX;
+use rhizome_activity::parse::{self, Activity, Incoming};
+use rhizome_activity::{Actor, Change, Item, State};
+use rhizome_api::{ApiError, Problem};
+use rhizome_home::clock;
+use rhizome_node::Node;
+use serde_json::Value;
+use std::time::Duration;
+
+const BODY_TIMEOUT: Duration = Duration::from_secs(10);
+
+pub(super) async fn receive(
+    extract::State(node): extract::State<Node>,
+    Path((name, rest)): Path<(String, String)>,
+    request: Request,
+) -> Result<StatusCode, Refusal> {
+    if rest != "inbox" {
+        return Err(not_found());
+    }
+    let (parts, body) = request.into_parts();
+    let account = open_account(&node, &parts.headers, &name)?;
+    admission::check_rate(&account, &parts)?;
+    let bytes = read(body).await?;
+    let claim = admission::claim(&account, &parts, Some(&bytes))?;
+    let value: Value =
+        serde_json::from_slice(&bytes).map_err(|it| refusal(StatusCode::BAD_REQUEST, it))?;
+    let malformed =
+        || refusal(StatusCode::BAD_REQUEST, "an activity needs a type, actor and object");
+    let activity = parse::activity(&value).ok_or_else(malformed)?;
+    if is_blocked(&node, activity.actor)? {
+        return Err(blocked());
+    }
+    let stored = {
+        let _turn = admission::turn(&account).await;
+        let state = account.state()?;
+        // Servers send these to everyone, and the key is gone.
+        if matches!(activity.body, parse::Body::DeleteActor)
+            && !inbox::knows(&state, activity.actor)
+        {
+            return Ok(StatusCode::ACCEPTED);
+        }
+        state.feed.actor(activity.actor).cloned()
+    };
+    let sender = admission::signer(&account, &claim, stored).await?;
+    handle(&account, &sender, &activity).await.map(|()| StatusCode::ACCEPTED)
+}
+
+async fn read(body: Body) -> Result<Bytes, Refusal> {
+    let too_large = || refusal(StatusCode::PAYLOAD_TOO_LARGE, "the activity is too large");
+    if body.size_hint().lower() > INBOX_BYTES_MAX as u64 {
+        return Err(too_large());
+    }
+    let read = tokio::time::timeout(BODY_TIMEOUT, to_bytes(body, INBOX_BYTES_MAX)).await;
+    read.map_err(|elapsed| refusal(StatusCode::REQUEST_TIMEOUT, elapsed))?.map_err(|_| too_large())
+}
+
+async fn handle(account: &Account, sender: &Actor, activity: &Activity<'_>) -> Result<(), Refusal> {
+    match &activity.body {
+        parse::Body::Post { object, is_new } => {
+            let Some((author, post)) = authentic(account, sender, object).await? else {
+                return Ok(());
+            };
+            let _turn = admission::turn(account).await;
+            commit(account, &|state, now_ms| inbox::post(state, &author, &post, *is_new, now_ms))
+        }
+        // An account's own blocks do not keep reports about it from the operator.
+        parse::Body::Flag(objects, comment) => {
+            Ok(reports::receive(account, &sender.id, objects, comment)?)
+        }
+        _ => {
+            let _turn = admission::turn(account).await;
+            commit(account, &|state, now_ms| inbox::plan(state, sender, activity, now_ms))
+        }
+    }
+}
+
+/// The embedded post if its author signed it, and otherwise the post at its id.
+async fn authentic(
+    account: &Account,
+    sender: &Actor,
+    object: &Value,
+) -> Result<Option<(Actor, Incoming)>, Refusal> {
+    if account.loaded.log.cached().blocks(&sender.id) {
+        return Err(blocked());
+    }
+    if let Some(post) = parse::note(object, sender, clock::now_ms()) {
+        return Ok(Some((sender.clone(), post)));
+    }
+    match fetch::post(account, &Client::of(account)?, parse::id(object).unwrap_or_default()).await {
+        Err(Failure::Transient(_)) => Err(unavailable()),
+        fetched => Ok(fetched.ok()),
+    }
+}
+
+fn commit(
+    account: &Account,
+    plan: &impl Fn(&State, u64) -> Result<Vec<Change>, Rejection>,
+) -> Result<(), Refusal> {
+    let rejection = account.commit(|state, now_ms| match plan(state, now_ms) {
+        Ok(changes) => Ok((within_quota(account, state, changes)?, None)),
+        Err(rejection) => Ok((Vec::new(), Some(rejection))),
+    })?;
+    match rejection {
+        None => Ok(()),
+        Some(Rejection::Blocked) => Err(blocked()),
+        Some(Rejection::Excess) => Err(excess()),
+    }
+}
+
+/// With a full quota, a mention stays in the feed only, and a new follower must try again later.
+fn within_quota(
+    account: &Account,
+    state: &State,
+    mut changes: Vec<Change>,
+) -> Result<Vec<Change>, ApiError> {
+    let added = changes.iter().enumerate().find_map(|(index, change)| match change {
+        Change::Put { kind, key, item: Some(item), .. } if !state.has(*kind, key) => {
+            Some((index, item.bytes() as u64, matches!(item, Item::Received(_))))
+        }
+        _ => None,
+    });
+    if let Some((index, bytes, is_optional)) = added {
+        match account.check_growth(state, bytes) {
+            Err(error) if is_optional && error.id == Problem::QUOTA.id => {
+                drop(changes.remove(index))
+            }
+            checked => checked?,
+        }
+    }
+    Ok(changes)
+}
