@@ -55,7 +55,7 @@ export function openSocket(address, ended, path = DEVICE_PATH) {
   const socket = dial(address, path);
   let isOver = false;
   const end = (event) => {
-    if (!isOver) ended(socket, event?.code);
+    if (!isOver) ended(socket, event?.code, event?.reason);
     isOver = true;
   };
   // Node tells of a connection that never came to be with an error alone.
@@ -134,6 +134,11 @@ export class Connection {
    */
   get isHopeful() {
     return this.#isHopeful;
+  }
+
+  /** The address of the socket, while that is open. */
+  get openAddress() {
+    return this.#socket?.readyState === OPEN ? this.#addresses[0] : undefined;
   }
 
   /** Whether somebody waits for it. */

@@ -61,10 +61,10 @@ async function checkSynced(pod) {
     throw RhizomeError.precondition(message, 'sync first, or pass { force: true } to lose data');
   };
   const responses = await Promise.all(CHECKS.map((method) => pod.ask(method, '{}')));
-  const [{ devices, unsent }, uploads, spaces] = responses;
+  const [{ devices, unsent, recoverable }, uploads, spaces] = responses;
   /** @param {{ this: boolean, trusted: boolean }} device A cloud peer has no keys. */
   const hasKeys = (device) => !device.this && device.trusted;
-  if (!devices.some(hasKeys)) refuse('this device has the only copy of the keys');
+  if (!recoverable && !devices.some(hasKeys)) refuse('this device has the only copy of the keys');
   if (unsent + uploads !== 0) refuse('this device has unsynced changes');
   for (const { name, changes, attachments, reason = 'unsynced changes' } of spaces) {
     // A space that cannot be opened has no counts.

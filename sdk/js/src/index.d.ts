@@ -1,7 +1,9 @@
+import type { Account, SignInOptions } from './account/index.js';
 import type { Files } from './files/index.js';
 import type { Draft, Presence, Proposal, Proposals, Spaces } from './spaces/index.js';
 import type { ConnectOptions, EmitOptions, Lens, Schema, Stream, reduce } from './views/index.js';
 
+export * from './account/index.js';
 export * from './files/index.js';
 export * from './spaces/index.js';
 export * from './views/index.js';
@@ -99,6 +101,10 @@ export class Rhizome {
   static open(name?: string): Promise<Rhizome>;
   /** Opens a pod as a device of an identity that exists. Documents it has already come along. */
   static join(name: string | undefined, invitation: Invitation): Promise<Rhizome>;
+  /** Opens a pod as a new admin device of an account. Its documents are carried over. */
+  static signIn(name: string | undefined, options: SignInOptions): Promise<Rhizome>;
+  /** Sign-up, recovery and devices, for users without a native pod. */
+  readonly account: Account;
   /** The documents of an app, named like a domain. */
   connect(app: string, options?: ConnectOptions): Database;
   /** Folds streams of any apps and spaces into live states. */
@@ -119,7 +125,7 @@ export class Rhizome {
   downloadAttachment(attachment: Attachment, options?: TransferOptions): Promise<Blob>;
   /** The number of uploads that no other device has acknowledged yet. */
   pendingAttachments(): Promise<number>;
-  /** Drops all earlier versions, on a device that is not linked; resolves with how many bytes that gave back. */
+  /** Drops all earlier versions, on an unlinked device or an account's admin; resolves with how many bytes that gave back. */
   forgetHistory(): Promise<number>;
   /**
    * Closes the pod and deletes this device's copy, with its keys and spaces. Rejects and stays open

@@ -24,7 +24,8 @@ const SILENCE_MS = 20_000;
 const REACH_AGAIN_MS = 120_000;
 
 /** Makes an empty disk that of a device of the identity; resolves once that is stored. */
-export async function become(disk, { code, as = 'Browser', address = addressIn(code) ?? HERE, showDigits, onApproved, signal }) {
+export async function become(disk, { code, as = 'Browser', address = addressIn(code) ?? HERE, showDigits, onApproved, signal, enroll }) {
+  if (enroll) return settle(disk, await enroll());
   const wasm = await loadReplica();
   let joining;
   try {

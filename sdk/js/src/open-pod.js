@@ -18,7 +18,7 @@ export class OpenPod {
   _finished = 0;
   _isErased = false;
 
-  /** @private `seat` is the replica here, or the way to the tab that has it. */
+  /** `seat` is the replica here, or the way to the tab that has it. */
   constructor(seat) {
     this.#seat = seat;
   }

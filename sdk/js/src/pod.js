@@ -5,6 +5,7 @@ import { RhizomeError, told } from './error.js';
 import { Fairness } from './fair.js';
 import { GroupCommit, mayLinger } from './group-commit.js';
 import { soon } from './isolated.js';
+import { fromHex } from './spaces/replica/hex.js';
 import { parse } from './values.js';
 import { loadReplica } from './wasm.js';
 
@@ -78,6 +79,7 @@ export class Pod {
         signal.addEventListener('abort', () => clearTimeout(timer));
       }),
     kept: () => this.#disk.flush(),
+    replaceKeys: async ({ keys }) => this.#disk.replaceKeys(fromHex(keys)),
   };
 
   /** Whoever needs the same course of things at any speed takes it away. @type {Fairness | undefined} */
@@ -344,6 +346,12 @@ export class Pod {
   async #learn() {
     const told = this.#replica.addresses();
     if (told) await this.addPeers(JSON.parse(told));
+  }
+
+  /** The known addresses with their devices, starting with those that are connected. */
+  get peers() {
+    const isOpen = ({ device, address }) => this.#connections.get(device)?.openAddress === address;
+    return [...this.#peers].sort((a, b) => isOpen(b) - isOpen(a));
   }
 
   /** The WebSocket addresses of a device. */

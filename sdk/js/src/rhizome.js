@@ -1,5 +1,6 @@
 // An open pod, as apps hold it: the way to their documents.
 
+import { accountOf, loadAccount } from './account/lazy.js';
 import { nameOf } from './arguments.js';
 import { downloadAttachment, uploadAttachment } from './attachments.js';
 import { Database } from './database.js';
@@ -16,7 +17,13 @@ import { reduce } from './views/reduce.js';
 export class Rhizome extends OpenPod {
   #spaces = new Spaces(this);
   #files = new Files(this);
+  #account = accountOf(this);
   #storage;
+
+  /** Sign-up, recovery and devices, for users without a native pod. */
+  get account() {
+    return this.#account;
+  }
 
   /** Files in synced folders. */
   get files() {
@@ -45,6 +52,12 @@ export class Rhizome extends OpenPod {
    */
   static async join(name, { code, as, address, showDigits, onApproved, signal }) {
     return Rhizome.#open(name, { code, as, address, showDigits, onApproved, signal });
+  }
+
+  /** Opens a pod as a new admin device of an account. Its documents are carried over. */
+  static async signIn(name, options) {
+    const open = (invitation) => Rhizome.#open(name, invitation);
+    return during('Rhizome.signIn', async () => (await loadAccount()).signIn(options ?? {}, open));
   }
 
   static async #open(name, linking) {
@@ -88,10 +101,13 @@ export class Rhizome extends OpenPod {
   }
 
   /**
-   * Drops all earlier versions of the documents of all apps, on a device that is not linked with others, and resolves with
+   * Drops all earlier versions of the documents of all apps, on an unlinked device or an account's admin, and resolves with
    * how many bytes that gave back. The documents stay as they are, with their conflicts.
    */
   async forgetHistory() {
+    if ((await this.ask('replica.overview', '{}')).may_release) {
+      return during('forgetHistory', async () => (await loadAccount()).forgetHistory(this));
+    }
     const { needed, freed_bytes: freed } = await this.ask('snapshot.prune', '{"forget":true}');
     if (needed) throw RhizomeError.precondition(`forgetHistory(): ${needed}`);
     return freed;

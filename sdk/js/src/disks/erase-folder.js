@@ -8,6 +8,9 @@ import { TAKEN } from './settle.js';
 /** Holds one folder per space. A pod may share its folder with other files, hence the prefix. */
 export const SPACES = 'rhizome-spaces';
 
+/** Written by `account/upkeep.js`. */
+const ABSENCES = ['rhizome-absences', 'rhizome-absences.new'];
+
 const DRAFTS = ['keys.new', 'peers.new', 'index.new', 'joins.new', 'joined.new', 'genesis.unfinished'];
 
 /**
@@ -26,7 +29,7 @@ export async function eraseFolder(folder) {
     for (const id of names.includes(SPACES) ? readdirSync(join(folder, SPACES)) : []) await eraseSpace(join(folder, SPACES, id));
     // First, so that a crash cannot leave a working device with a truncated log.
     if (names.includes('genesis')) renameSync(join(folder, 'genesis'), join(folder, 'genesis.unfinished'));
-    for (const name of [...TAKEN, ...DRAFTS, SPACES]) rmSync(join(folder, name), { recursive: true, force: true });
+    for (const name of [...TAKEN, ...ABSENCES, ...DRAFTS, SPACES]) rmSync(join(folder, name), { recursive: true, force: true });
   } finally {
     unlock();
   }

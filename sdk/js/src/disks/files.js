@@ -106,6 +106,11 @@ class FileDisk extends Host {
     syncFolder(this.#folder);
   }
 
+  /** Atomically replaces the key file with another of the same device. */
+  replaceKeys(keys) {
+    this.#replace('keys', keys);
+  }
+
   /** A text that was kept under a name. */
   note(name) {
     return readIfThere(join(this.#folder, name))?.toString();

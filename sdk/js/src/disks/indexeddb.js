@@ -198,10 +198,20 @@ export class BrowserDisk extends Host {
       'encrypt',
       'decrypt',
     ]);
+    await this.#storeIdentity({ genesis, key }, keys);
+  }
+
+  /** Atomically replaces the key file with another of the same device. */
+  replaceKeys(keys) {
+    return this.#storeIdentity(this.#identity, keys);
+  }
+
+  async #storeIdentity({ genesis, key }, keys) {
+    const before = this.#identity;
     const iv = crypto.getRandomValues(new Uint8Array(IV_BYTES));
     const sealed = await crypto.subtle.encrypt({ name: 'AES-GCM', iv }, key, keys);
     const identity = { genesis, key, iv, sealed };
-    this.#note((stores) => stores.identity.put(identity, 'this'), () => (this.#identity = undefined));
+    this.#note((stores) => stores.identity.put(identity, 'this'), () => (this.#identity = before));
     this.#identity = identity;
     await this.kept();
   }

@@ -19,6 +19,11 @@ export class MemoryDisk extends Host {
     this.#identity = { genesis, keys };
   }
 
+  /** Atomically replaces the key file with another of the same device. */
+  replaceKeys(keys) {
+    this.#identity = { ...this.#identity, keys };
+  }
+
   /** A text that was kept under a name. */
   note(name) {
     return this.#notes.get(name);

@@ -3,6 +3,7 @@
 
 /** @import { Pod } from '../../pod.js' */
 /** @import { LocalNetwork, Storage } from './types.js' */
+import { Upkeep } from '../../account/upkeep.js';
 import { RhizomeError, told } from '../../error.js';
 import { flushAll } from '../../group-commit.js';
 import { SpaceHost } from './host.js';
@@ -12,6 +13,7 @@ import { RoutedWatch } from './routed-watch.js';
 export class Router {
   #identity;
   #host;
+  #upkeep;
   #hasBindings = false;
   /** @type {Set<string>} */
   #spaceMethods;
@@ -25,6 +27,7 @@ export class Router {
     this.#identity = identity;
     this.#host = new SpaceHost(identity, storage, local, () => this.#reroute());
     this.#spaceMethods = new Set(identity.read('spaces.start', { isLocal: local !== undefined }));
+    this.#upkeep = new Upkeep(identity);
     identity.onMembership = () => this.#refresh();
     this.#refresh();
   }
@@ -32,6 +35,7 @@ export class Router {
   #refresh() {
     try {
       this.#hasBindings = this.#identity.step('spaces.refresh');
+      this.#upkeep.schedule();
     } catch (error) {
       console.error('Rhizome: cannot read the list of spaces.', error);
     }
@@ -54,6 +58,9 @@ export class Router {
       const known = key && pod.disk.answer(key);
       return known ? Promise.resolve(known) : pod.ask(method, request, keep);
     };
+    if (method === 'account.peers') {
+      return Promise.resolve(JSON.stringify({ ok: true, data: this.#identity.peers }));
+    }
     const isSpaceMethod = this.#spaceMethods.has(method);
     if (!isSpaceMethod && !this.#mayBeRouted(request)) return forward(this.#identity);
     return this.#route(method, request, (space, warnings) => {
@@ -133,6 +140,7 @@ export class Router {
   }
 
   async close() {
+    this.#upkeep.stop();
     for (const watch of this.#watches) watch.end();
     const [isUsed, closing] = [this.#host.isUsed, this.#host.close()];
     // The identity holds the lock that keeps other programs and tabs out of the spaces.

@@ -1,4 +1,4 @@
-// WebSockets for the space conversation. The replica encrypts and decrypts their packets.
+// WebSockets for the space and account conversations. The replica encrypts and decrypts their packets.
 
 import { openSocket } from '../../connection.js';
 import { fromHex, toHex } from './hex.js';
@@ -10,10 +10,15 @@ export class PacketSocket {
   #isOpen = false;
   #isClosed = false;
   #wake = () => {};
+  /** @type {unknown} The reason with which the peer closed the socket. */
+  closeReason;
 
   /** @param {string} address */
   constructor(address) {
-    this.#socket = openSocket(address, () => this.close());
+    this.#socket = openSocket(address, (/** @type {unknown[]} */ ...[, , reason]) => {
+      this.closeReason = reason;
+      this.close();
+    });
     this.#socket.onopen = () => {
       this.#isOpen = true;
       this.#wake();

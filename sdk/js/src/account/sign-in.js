@@ -1,0 +1,40 @@
+// `Rhizome.signIn`: the recovery kit enrolls a new device, which then syncs like a linked one.
+
+/** @import { SignInOptions } from './index.js' */
+import { MemoryDisk } from '../disks/memory.js';
+import { OpenPod } from '../open-pod.js';
+import { Pod } from '../pod.js';
+import { fromHex } from '../spaces/replica/hex.js';
+import { call, parseLink } from './host.js';
+import { wordsOf } from './passkeys.js';
+import { untilSynced } from './steps.js';
+
+/**
+ * @param {SignInOptions} options
+ * @param {(invitation: { enroll: () => Promise<object> }) => Promise<OpenPod>} open
+ */
+export async function signIn({ link, kit, as = 'Browser' }, open) {
+  // A temporary replica makes the requests, so a refusal leaves the site's storage untouched.
+  const caller = new OpenPod(await Pod.open(new MemoryDisk()));
+  let pod;
+  try {
+    const host = /^wss?:\/\/[^#]+$/.test(link) ? { address: link } : await parseLink(caller, link);
+    const words = await wordsOf(caller, kit, host);
+    const fields = { kit: words, identity: await call(caller, host, 'find', { kit: words }) };
+    const found = await call(caller, host, 'recover', { ...fields, name: as });
+    const enroll = async () => {
+      await call(caller, host, 'admit', { ...fields, record: found.records.at(-1) });
+      const [genesis, keys, ...records] = [found.genesis, found.keys, ...found.records].map(fromHex);
+      return { genesis, keys, records, device: found.device, address: host.address };
+    };
+    pod = await open({ enroll });
+    // An account whose documents have not arrived must not look empty.
+    await untilSynced(pod);
+    return pod;
+  } catch (error) {
+    await pod?.close();
+    throw error;
+  } finally {
+    await caller.close();
+  }
+}
