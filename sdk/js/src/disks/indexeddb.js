@@ -203,14 +203,14 @@ export class BrowserDisk extends Host {
 
   /** Atomically replaces the key file with another of the same device. */
   replaceKeys(keys) {
-    return this.#storeIdentity(this.#identity, keys);
+    return this.#storeIdentity({ ...this.#identity, mark: this.mark }, keys);
   }
 
-  async #storeIdentity({ genesis, key }, keys) {
+  async #storeIdentity({ key, ...rest }, keys) {
     const before = this.#identity;
     const iv = crypto.getRandomValues(new Uint8Array(IV_BYTES));
     const sealed = await crypto.subtle.encrypt({ name: 'AES-GCM', iv }, key, keys);
-    const identity = { genesis, key, iv, sealed };
+    const identity = { ...rest, key, iv, sealed };
     this.#note((stores) => stores.identity.put(identity, 'this'), () => (this.#identity = before));
     this.#identity = identity;
     await this.kept();
@@ -495,8 +495,8 @@ function damaged(how) {
   return new RhizomeError({ code: 'data-loss', id: 'RZ-0301', message, hint });
 }
 
-/** What the keys were sealed with is drawn once, and is no secret. */
-const markOf = (identity) => String(identity?.iv);
+/** The IV with which the keys were first encrypted: random, and no secret. */
+const markOf = (identity) => identity?.mark ?? String(identity?.iv);
 
 /**
  * The parts of a file, with zeros where one is missing: the replica finds that damage, and what is
