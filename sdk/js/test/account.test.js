@@ -6,7 +6,8 @@ import { createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { test } from 'node:test';
 import { derive } from '../src/account/passkeys.js';
-import { step } from '../src/account/steps.js';
+import { step, untilSynced } from '../src/account/steps.js';
+import { Upkeep } from '../src/account/upkeep.js';
 import { seal } from '../src/disks/sealed.js';
 import { Rhizome } from '../src/index.js';
 import { linkDevice, signupHost } from './account-support.js';
@@ -176,6 +177,20 @@ test('an account stays recoverable if pruning or a removal is interrupted', long
   }
 });
 
+test("the words restore a removed device's checkpoint if there is no other", long, async (t) => {
+  const { pod, signIn, tenants } = await signedUp(t, { quota_bytes: 2 << 20 });
+  for (let n = 0; n < 3; n += 1) await plan(pod).set({ noise: randomBytes(4e5) });
+  await plan(pod).set(PLAN);
+  await pod.forgetHistory();
+  await eventually(async () => (await tenants())[0].bytes < 4e5, true);
+  t.mock.method(Upkeep.prototype, 'schedule', () => {});
+  const remover = await signIn('remover');
+  await step(remover, 'remove', { id: await ownId(pod) });
+  await untilSynced(remover);
+  await remover.close();
+  assert.deepEqual(await planOf(await signIn('next')), PLAN);
+});
+
 test('linking starts again after a cancellation and survives a host restart', long, async (t) => {
   const { host, pod, kit } = await signedUp(t);
   const join = (invitation) => closing(t, Rhizome.join(undefined, invitation));
@@ -223,6 +238,10 @@ test("a full quota is freed of a dormant device's uploads, and it can return", l
   await plan(absent).set({ body: 'back' });
   await eventually(() => planOf(pod), { body: 'back' });
   await eventually(() => dataOf(absent.connect(APP), 'photos/old'), undefined);
+  await eventually(() => step(absent, 'upkeep'), true);
+  await absent.close();
+  await plan(pod).set(PLAN);
+  await assert.rejects(pod.forgetHistory(), /still need the history: tablet/);
 });
 
 test('a pod restores an account from its words', long, async (t) => {
