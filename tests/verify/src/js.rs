@@ -44,7 +44,16 @@ pub fn browsers(root: &Path, options: Options) -> Outcome {
 
 /// Runs the other crates' JavaScript tests, which start hosts and the servers around them.
 pub fn hosting(root: &Path, options: Options) -> Outcome {
-    with_package(&[test_files(&crate_tests(root, |name| name != CONSOLE), root)], root, options)
+    let mut files = crate_tests(root, |name| name != CONSOLE);
+    // The whole fault sweep takes longer than the timeout for one file.
+    let sweep = files.extract_if(.., |file| options.long && file.ends_with("sweep.test.js")).next();
+    let mut steps = vec![test_files(&files, root)];
+    steps.extend(
+        sweep.map(|file| {
+            test_runner("node", root).with(&["--test", "--test-timeout=3600000", &file])
+        }),
+    );
+    with_package(&steps, root, options)
 }
 
 /// Tests the package in Firefox and WebKit.

@@ -57,6 +57,13 @@ export class Pod extends NativePod {
     };
   }
 
+  /** Publishes a site with this front page and other files. */
+  async publish(name, page, files = {}) {
+    const pages = folder(name);
+    Object.entries({ 'index.html': page, ...files }).forEach(([file, text]) => writeFileSync(join(pages, file), text));
+    return (await this.command(`site publish ${pages} --name ${name}`)).site;
+  }
+
   /** Writes a new document, and records it once it is confirmed. */
   async confirm(timeout = 90_000) {
     const path = `notes/${randomUUID()}`;
@@ -124,8 +131,9 @@ export class Fleet {
     return host;
   }
 
-  async migrate(host) {
-    const result = await host.command(`admin storage migrate s3://rhizome/${this.prefix} --endpoint ${this.endpoint}`);
+  async migrate(host, ...flags) {
+    const line = ['admin storage migrate', `s3://rhizome/${this.prefix}`, '--endpoint', this.endpoint, ...flags];
+    const result = await host.command(line.join(' '));
     const settings = JSON.stringify({ ...JSON.parse(readFileSync(result.storage_file)), heartbeat_ms: 1000 });
     this.file = join(folder('secret'), 'host-storage.json');
     [this.file, result.storage_file].forEach((file) => writeFileSync(file, settings));

@@ -1,6 +1,7 @@
 // The infrastructure around a fleet, all on loopback: MinIO, a faulty proxy and a load balancer.
 
 import { spawn, spawnSync } from 'node:child_process';
+import { createHash, createHmac } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -49,6 +50,14 @@ export async function until(what, look) {
   throw new Error(`timed out: ${what}`, { cause });
 }
 
+const sha256 = (text) => createHash('sha256').update(text).digest('hex');
+
+/** Signs the lines of a canonical request with AWS Signature Version 4. */
+export function sign(secret, scope, date, lines) {
+  const parts = [...scope.split('/'), ['AWS4-HMAC-SHA256', date, scope, sha256(lines.join('\n'))].join('\n')];
+  return parts.reduce((key, part) => createHmac('sha256', key).update(part).digest(), `AWS4${secret}`).toString('hex');
+}
+
 /** Serves the empty bucket `rhizome`. */
 export class Minio {
   dir = folder('minio');
@@ -70,18 +79,32 @@ export class Minio {
     await until('MinIO is ready', async () => (await fetch(`${this.url}/minio/health/cluster`)).ok);
   }
 
+  /** Temporary credentials, in the form that an AWS credential process prints. */
+  async assumeRole() {
+    const [[id, secret], body] = [this.credentials, 'Action=AssumeRole&Version=2011-06-15'];
+    const [date, names] = [new Date().toISOString().replace(/[-:]|\.\d+/g, ''), 'host;x-amz-date'];
+    const scope = `${date.slice(0, 8)}/us-east-1/sts/aws4_request`;
+    const lines = ['POST', '/', '', `host:${this.address}`, `x-amz-date:${date}`, '', names, sha256(body)];
+    const authorization = `AWS4-HMAC-SHA256 Credential=${id}/${scope}, SignedHeaders=${names}, `
+      + `Signature=${sign(secret, scope, date, lines)}`;
+    const headers = { authorization, 'x-amz-date': date, 'content-type': 'application/x-www-form-urlencoded' };
+    const xml = await (await fetch(this.url, { method: 'POST', headers, body })).text();
+    const fields = xml.matchAll(/<(AccessKeyId|SecretAccessKey|SessionToken)>([^<]+)/g);
+    return Object.fromEntries([...fields].map((match) => match.slice(1)));
+  }
+
   stop() {
     return kill(this.process);
   }
 }
 
 /**
- * An HTTP proxy for MinIO. `fault(request)` may change the headers, or return 'refuse', 'lose'
+ * An HTTP proxy for MinIO. `fault(request)` may wait, change the headers, or return 'refuse', 'lose'
  * (forward the request, but respond with an error), or the `status` and S3 `code` of an error.
  */
 export async function proxy(t, minio) {
-  const server = createServer((incoming, response) => {
-    const fault = server.fault?.(incoming);
+  const server = createServer(async (incoming, response) => {
+    const fault = await server.fault?.(incoming);
     if (fault === 'refuse') return response.writeHead(403).end();
     if (fault?.status) {
       const body = fault.code && `<Error><Code>${fault.code}</Code><Message>injected</Message></Error>`;

@@ -1,14 +1,13 @@
 // Migration to a bucket, and the host's features through a node that does not own the tenant.
 
 import assert from 'node:assert/strict';
-import { createHash, createHmac } from 'node:crypto';
 import { existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { Rhizome } from '../../../sdk/js/src/index.js';
 import { get } from '../../site/test/support.js';
 import { APP, Fleet, move, skip } from './fleet.js';
-import { CREDENTIALS, Minio, folder, proxy, until } from './servers.js';
+import { CREDENTIALS, Minio, folder, proxy, sign, until } from './servers.js';
 
 /** Removes a header from a request, and signs it again (AWS Signature Version 4). */
 function strip({ method, url, headers }, name) {
@@ -17,10 +16,8 @@ function strip({ method, url, headers }, name) {
   const [, scope, signed] = headers.authorization.match(/Credential=\w+\/([^,]+), ?SignedHeaders=([^,]+)/);
   const names = signed.split(';').filter((other) => other !== name);
   const lines = [method, url, '', ...names.map((it) => `${it}:${headers[it]}`), '', names.join(';')];
-  const hash = createHash('sha256').update([...lines, headers['x-amz-content-sha256']].join('\n')).digest('hex');
-  const parts = [...scope.split('/'), ['AWS4-HMAC-SHA256', headers['x-amz-date'], scope, hash].join('\n')];
-  const sign = (key, part) => createHmac('sha256', key).update(part).digest();
-  const signature = parts.reduce(sign, `AWS4${CREDENTIALS.AWS_SECRET_ACCESS_KEY}`).toString('hex');
+  lines.push(headers['x-amz-content-sha256']);
+  const signature = sign(CREDENTIALS.AWS_SECRET_ACCESS_KEY, scope, headers['x-amz-date'], lines);
   headers.authorization = headers.authorization.replace(signed, names.join(';')).replace(/\w+$/, signature);
 }
 

@@ -80,14 +80,23 @@ test("behind a proxy, the unit runs the host as the folder's owner", async (t) =
     }`;
   fs.writeFileSync(join(root, 'systemctl'), script, { mode: 0o755 });
 
-  const { data, error } = await server.setup('--behind-proxy', '--yes');
+  const { data, error } = await server.setup('--behind-proxy', '--backup-keep', '1', '--yes');
   assert.ifError(error);
-  assert.equal(fs.readFileSync(join(root, 'calls'), 'utf8'), 'show daemon-reload enable restart ');
+  assert.equal(fs.readFileSync(join(root, 'calls'), 'utf8'), 'show daemon-reload enable restart daemon-reload enable ');
   assert.ok(data.proxy_config.includes(`reverse_proxy ${server.browsers}`));
   for (const file of ['config.toml', 'records/domains']) assert.equal(fs.statSync(join(dir, file)).uid, uid);
   assert.deepEqual((await server.run('admin', 'invite', 'list')).data.invitations, [data.invitation]);
   assert.equal((await request(server.browsers, 'localhost', '/app')).status, 308);
   assert.deepEqual((await server.setup('--behind-proxy', '--dry-run')).data.settings, data.settings);
+
+  const schedule = (...flags) => server.setup('--behind-proxy', '--dry-run', ...flags);
+  assert.deepEqual((await schedule()).data.backups, data.backups, 'omitted flags keep their values');
+  assert.equal((await schedule('--no-backup')).data.backups.enabled, false);
+  assert.match((await schedule('--backup-to', join(dir, 'inside'))).error.message, /inside the host's folder/);
+  assert.match(fs.readFileSync(join(root, 'rhizome-backup.timer'), 'utf8'), /^OnCalendar=/m);
+  const [, nightly] = /^ExecStart=(.*)/m.exec(fs.readFileSync(join(root, 'rhizome-backup.service'), 'utf8'));
+  await promisify(execFile)('/bin/sh', ['-c', `${nightly} && ${nightly}`], { uid, gid, env: {} });
+  assert.equal(fs.readdirSync(`${dir}-backups`).filter((name) => name.startsWith('rhizome-host-')).length, 1);
 
   await server.run('stop');
   assert.match((await server.run('admin', 'tenant', 'list')).error.message, /no host is running/);

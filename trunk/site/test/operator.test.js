@@ -90,3 +90,20 @@ test('a host with a DNS name serves sites below sites.DOMAIN only', async (t) =>
   assert.equal(await health('unclaimed.sites.pods.localhost'), 404);
   assert.notEqual(await health('alias.sites.other.localhost'), 404, 'an alias of the host still works');
 });
+
+test('removing a domain warns the operator and the owner of a site there', async (t) => {
+  const host = await startHost(t);
+  for (const name of ['a.localhost', 'b.localhost']) await host.run('admin', 'domain', 'add', name);
+  const ana = await tenant(t, host, 'Ana', '--domain', 'b.localhost');
+  const pages = await folderWith('blog', { 'index.html': 'one' });
+  const { url } = (await site(ana, 'publish', pages)).site;
+  const removal = await host.output(['admin', 'domain', 'remove', 'b.localhost', '--force', '--yes']);
+  assert.match(removal, /blog.sites.b.localhost:\d+ moves to the default domain/);
+  const planned = (await site(ana, 'publish', pages, '--dry-run')).site;
+  assert.match(planned.reason, /the next publish moves it to blog.sites.a.localhost/);
+  assert.deepEqual([planned.url, (await get(url)).text], [url, 'one']);
+  const moved = (await site(ana, 'publish', pages)).site;
+  assert.equal(moved.reason, `the site has moved, and ${url} no longer works`);
+  assert.equal((await get(moved.url)).text, 'one');
+  assert.equal((await site(ana, 'list')).sites[0].reason, null);
+});
