@@ -68,7 +68,7 @@ test('with a pod and a host', { skip }, async (t) => {
     await ana.ask('space.rules.set', { space: 'Trip', app: 'firebase-storage/chat', rules });
     const member = async (name) => {
       const app = { name, options: { projectId: 'chat' } };
-      const db = firestore.initializeFirestore(app, { space: await invite(), localCache: firestore.memoryLocalCache() });
+      const db = firestore.initializeFirestore(app, { space: await invite(), localCache: firestore.persistentLocalCache({ folder: join(root, name) }) });
       t.after(() => firestore.terminate(db));
       return storage.ref(storage.getStorage(app), 'photo');
     };
