@@ -55,6 +55,7 @@ const FORMATS: &[(&str, &str, &str)] = &[
     ("presence", "sharing.md", "trunk/space/fixtures/presence-v1.cbor"),
     ("site-call", "site.md", "trunk/site/fixtures/site-call-v1.cbor"),
     ("site-manifest", "site.md", "trunk/site/fixtures/site-manifest-v1.cbor"),
+    ("social-call", "social-pod.md", "trunk/posting/fixtures/social-call-v1.cbor"),
     ("space-call", "sharing.md", "trunk/space/fixtures/space-call-v1.cbor"),
     ("inbox", "sharing.md", "trunk/space/fixtures/inbox-v1.cbor"),
     ("space-letter", "sharing.md", "trunk/space/fixtures/space-letter-v1.cbor"),
@@ -86,6 +87,8 @@ const FORMATS: &[(&str, &str, &str)] = &[
 
 /// Formats that are no block of ours, hence without a kind.
 const OTHERS: &[(&str, &str)] = &[
+    ("social.md", "trunk/social/fixtures/social-directory-v1.json"),
+    ("social.md", "trunk/social/fixtures/social-log-v1.json"),
     ("gateway.md", "trunk/gateway/fixtures/gateway-v1.json"),
     ("write-rules.md", "trunk/doc/fixtures/write-rules-v1.cbor"),
     ("ipfs.md", "root/ipfs/fixtures/kubo.ipns-record"),

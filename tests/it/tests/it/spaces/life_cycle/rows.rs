@@ -18,13 +18,15 @@ pub enum Row {
     JoinedSpace,
     BoundDocument,
     Site,
+    /// The documents of a Fediverse account. `trunk/posting/test` covers its host and its key.
+    SocialPost,
     File,
     SpaceFile,
     /// A file that exceeds the cache and is in no synced directory, so that only the host has it.
     EvictedFile,
 }
 
-pub const ROWS: [Row; 14] = [
+pub const ROWS: [Row; 15] = [
     Row::Document,
     Row::Attachment,
     Row::Groupware,
@@ -36,6 +38,7 @@ pub const ROWS: [Row; 14] = [
     Row::JoinedSpace,
     Row::BoundDocument,
     Row::Site,
+    Row::SocialPost,
     Row::File,
     Row::SpaceFile,
     Row::EvictedFile,
@@ -53,6 +56,7 @@ pub enum Outcome {
     NotExported,
 }
 
+const SOCIAL: &str = "--app org.rhizome.social";
 const PICTURE: [u8; 5_000] = [7; 5_000];
 const SCAN: [u8; 5_000] = [8; 5_000];
 
@@ -68,6 +72,7 @@ impl Row {
             Self::JoinedSpace => ("space", "Club"),
             Self::BoundDocument => ("space", "Family"),
             Self::Site => ("site", "blog"),
+            Self::SocialPost => ("social", "(unpublished)"),
             Self::File => ("folder", "Papers"),
             Self::SpaceFile => ("folder", "Trip/Photos"),
             Self::EvictedFile => ("folder", "Archive"),
@@ -128,6 +133,9 @@ impl Row {
                 let site = folder(scene, name, &[("index.html", b"<p>Hello")]);
                 format!("site publish {site}")
             }
+            Self::SocialPost => format!(
+                "data set profile/me locked=true {SOCIAL}\ndata set posts/1 text=Hi v=new {SOCIAL}"
+            ),
             Self::File => sync("Papers", ""),
             Self::SpaceFile => sync("Photos", " --space Trip"),
             Self::EvictedFile => {
@@ -178,6 +186,7 @@ impl Row {
             Self::OwnedSpace | Self::LocalSpace | Self::JoinedSpace => {
                 document(&format!("plans/1 --space {}", self.holding().1))
             }
+            Self::SocialPost => document(&format!("posts/1 {SOCIAL}")),
             Self::BoundDocument => document("mine/1"),
             // Fails unless the host has a published version.
             Self::Site => command("site history blog").map(drop),
@@ -198,6 +207,7 @@ impl Row {
             | Self::SpaceAttachment
             | Self::WriteRules
             | Self::Site
+            | Self::SocialPost
             | Self::File
             | Self::EvictedFile
             | Self::SpaceFile => None,
