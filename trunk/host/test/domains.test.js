@@ -46,7 +46,8 @@ test('two domains get and renew certificates', { skip }, async (t) => {
       assert.equal(last_error, null);
       const { subjectaltname, valid_from, valid_to } = await served(name);
       assert.deepEqual([subjectaltname, expires_ms], [`DNS:${name}`, Date.parse(valid_to)]);
-      assert.equal(expires_ms - next_attempt_ms, Math.floor((expires_ms - Date.parse(valid_from)) / 3));
+      const [left, third] = [expires_ms - next_attempt_ms, Math.floor((expires_ms - Date.parse(valid_from)) / 3)];
+      assert.ok(left >= third && left <= third * 1.1, 'renewal leaves a third, plus jitter');
       assert.equal(statSync(file(name)).mode & 0o077, 0);
     }
     await assert.rejects(served('other.test'), /alert/);

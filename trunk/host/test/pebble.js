@@ -55,6 +55,7 @@ export async function startPebble(t) {
   return {
     http,
     root,
+    key,
     directory: `https://${acme}/dir`,
     ca: (await get(management, '/roots/0')).body,
     orders: () => log.split('Added order').length - 1,
