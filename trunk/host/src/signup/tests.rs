@@ -152,3 +152,30 @@ async fn passkeys_are_limited_private_and_deleted_with_the_tenant() {
     drop((ana, ben));
     tokio::join!(host.stop(), pod.stop());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_older_released_copies_beyond_the_quota_are_deleted() {
+    let dir = tempfile::tempdir().unwrap();
+    let (host, pod) = (start(&dir, true).await, start(&dir, false).await);
+    let mut homes = Vec::new();
+    for name in ["sponsor", "unrelated", "older", "newer"] {
+        let user = User::new(&host, &pod, name);
+        user.admit(&user.sign_up(user.device, &link(&host, 1).code).await).await;
+        assert_eq!(user.host().await, Response::Done);
+        homes.push(host.home().identity(&user.identity.id()));
+    }
+    homes[2..].iter().for_each(|home| home.set_sponsor(&homes[0]).unwrap());
+    for (home, removed_ms) in homes[1..].iter().zip(1..) {
+        host.close_if(home.genesis().unwrap().identity_id(), |_| true).unwrap();
+        host.home().set_aside(home, removed_ms).unwrap();
+    }
+    for (quota, kept) in [(100 << 20, vec![1, 2, 3]), (1, vec![1, 3])] {
+        homes[0].change_meta(|it| it.tenancy.as_mut().unwrap().quota_bytes = Some(quota)).unwrap();
+        super::trim_released_spaces(&host, &homes[0]).unwrap();
+        let removed = tenants::removed(&host).unwrap();
+        let mut times: Vec<u64> = removed.iter().map(|it| it.removed_ms().unwrap()).collect();
+        times.sort_unstable();
+        assert_eq!(times, kept);
+    }
+    tokio::join!(host.stop(), pod.stop());
+}
