@@ -66,12 +66,16 @@ pub struct SocialSyncRequest {
 }
 
 /// Progress of a sync or an import.
-#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
-pub struct SocialProgress {
-    /// Number of documents done.
-    pub done: u64,
-    /// Number of documents in all, or 0 while an archive is read.
-    pub total: u64,
+#[derive(Clone, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[serde(tag = "event", rename_all = "kebab-case")]
+pub enum SocialProgress {
+    /// Documents are being imported or synced.
+    Progress {
+        /// Number of documents done.
+        done: u64,
+        /// Number of documents in all.
+        total: u64,
+    },
 }
 
 /// Writes a post.

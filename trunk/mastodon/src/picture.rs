@@ -109,7 +109,7 @@ fn encode(image: &DynamicImage, is_png: bool) -> Result<Vec<u8>, ImageError> {
     match is_png {
         true => image.write_with_encoder(PngEncoder::new(&mut bytes))?,
         false => {
-            image.write_with_encoder(JpegEncoder::new_with_quality(&mut bytes, JPEG_QUALITY))?
+            image.write_with_encoder(JpegEncoder::new_with_quality(&mut bytes, JPEG_QUALITY))?;
         }
     }
     Ok(bytes)

@@ -12,8 +12,7 @@ use rhizome_api::social::{
     Relation, SocialImportRequest, SocialImported, SocialProgress, SocialRelateRequest,
 };
 use rhizome_api::{ApiError, Problem};
-use rhizome_home::blocking::block_in_place;
-use rhizome_node::Caller;
+use rhizome_node::{Caller, api_error};
 use std::path::Path;
 use tokio::sync::mpsc::Sender;
 
@@ -25,7 +24,13 @@ pub(crate) async fn run(
     let (mut client, link) = commands::open(caller).await?;
     let mut imported = match relation(&request)? {
         Some(relation) => accounts(&client, &link, &request, relation, Some(&progress)).await?,
-        None => block_in_place(|| archive::import(&client.identity, &link, &request, &progress))?,
+        None => {
+            // On its own thread, because this task also forwards the progress.
+            let (identity, link) = (client.identity.clone(), link.clone());
+            let (request, progress) = (request.clone(), progress.clone());
+            let work = move || archive::import(&identity, &link, &request, &progress);
+            tokio::task::spawn_blocking(work).await.map_err(|it| api_error::internal(&it))??
+        }
     };
     if !request.dry_run {
         match sync::run(&mut client, &link, Some(&progress)).await {
@@ -76,7 +81,7 @@ async fn accounts(
             Ok(_) => imported.accounts.push(one.target),
             Err(error) if error.id == Problem::PEER_UNREACHABLE.id => return Err(error),
             Err(error) => {
-                imported.skipped.push(Skipped { path: one.target, reason: error.message })
+                imported.skipped.push(Skipped { path: one.target, reason: error.message });
             }
         }
     }

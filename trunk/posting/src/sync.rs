@@ -101,7 +101,8 @@ pub(crate) fn describe(scan: &Scan, link: &Link) -> SocialAccount {
 
 pub(crate) fn report(progress: Progress<'_>, done: usize, total: usize) {
     if let Some(sender) = progress {
-        let _ = sender.try_send(SocialProgress { done: done as u64, total: total as u64 });
+        let _ =
+            sender.try_send(SocialProgress::Progress { done: done as u64, total: total as u64 });
     }
 }
 

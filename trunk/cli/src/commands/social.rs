@@ -252,7 +252,9 @@ async fn call<M: Method<Event = SocialProgress, Answer: Clone>>(
     render: impl FnOnce(&M::Answer, &Look) -> String,
 ) -> Result<M::Answer, ApiError> {
     let events = context.client().await?.stream::<M>(request).await?;
-    let show = |bar: &Progress, event: SocialProgress| bar.set(event.done, Some(event.total), 0);
+    let show = |bar: &Progress, SocialProgress::Progress { done, total }| {
+        bar.set(done, Some(total), 0);
+    };
     let answer = Progress::follow(context, "documents", events, show).await?;
     if !context.json {
         context.print(&render(&answer, &context.data));
