@@ -93,8 +93,8 @@ test('a host with a DNS name serves sites below sites.DOMAIN only', async (t) =>
 
 test('removing a domain warns the operator and the owner of a site there', async (t) => {
   const host = await startHost(t);
-  for (const name of ['a.localhost', 'b.localhost']) await host.run('admin', 'domain', 'add', name);
-  const ana = await tenant(t, host, 'Ana', '--domain', 'b.localhost');
+  const ana = await tenant(t, host);
+  for (const name of ['b.localhost', 'a.localhost']) await host.run('admin', 'domain', 'add', name);
   const pages = await folderWith('blog', { 'index.html': 'one' });
   const { url } = (await site(ana, 'publish', pages)).site;
   const removal = await host.output(['admin', 'domain', 'remove', 'b.localhost', '--force', '--yes']);
