@@ -144,7 +144,7 @@ pub(crate) fn apply_batch(
     records: &mut Records,
     batch: &Batch,
     writer: Writer<'_>,
-    permissions: Permissions<'_>,
+    mut permissions: Permissions<'_>,
 ) -> Result<(), Refusal> {
     // Boxed, or a map of one would take the room of eleven.
     let mut backup: BTreeMap<&DocPath, Box<Record>> = BTreeMap::new();

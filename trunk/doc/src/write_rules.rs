@@ -73,10 +73,18 @@ impl WriteRule<'_> {
         })
     }
 
+    /// Compares bytes, so that most patterns fail at their first.
     fn matches(&self, path: &DocPath) -> bool {
-        let mut segments = path.segments();
-        let is_next = |part: &str| segments.next().is_some_and(|it| part == "*" || part == it);
-        self.pattern.split('/').all(is_next) && segments.count() == 1
+        let mut rest = path.as_str().as_bytes();
+        for byte in self.pattern.bytes() {
+            let matched = match byte {
+                b'*' => rest.iter().take_while(|it| **it != b'/').count(),
+                _ if rest.first() == Some(&byte) => 1,
+                _ => return false,
+            };
+            rest = &rest[matched..];
+        }
+        matches!(rest, [b'/', id @ ..] if !id.contains(&b'/'))
     }
 }
 

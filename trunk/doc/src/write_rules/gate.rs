@@ -32,6 +32,8 @@ pub(crate) struct Gate(Option<(WriteRules, Roster)>);
 pub(crate) struct Permissions<'a> {
     rules: Option<&'a WriteRules>,
     signer: Option<Signer>,
+    /// The rule of the previous mutation. A batch usually stays in one collection.
+    recent: Option<WriteRule<'a>>,
 }
 
 impl Gate {
@@ -44,13 +46,13 @@ impl Gate {
     /// The permissions of a device.
     pub(crate) fn of(&self, device: &DeviceId) -> Permissions<'_> {
         let Some((rules, roster)) = &self.0 else { return Permissions::default() };
-        Permissions { rules: Some(rules), signer: roster.signer(device) }
+        Permissions { rules: Some(rules), signer: roster.signer(device), recent: None }
     }
 
     /// The permissions of this device.
     pub(crate) fn own(&self) -> Permissions<'_> {
         let Some((rules, roster)) = &self.0 else { return Permissions::default() };
-        Permissions { rules: Some(rules), signer: roster.own() }
+        Permissions { rules: Some(rules), signer: roster.own(), recent: None }
     }
 
     /// Whether any write can be denied.
@@ -59,10 +61,10 @@ impl Gate {
     }
 }
 
-impl Permissions<'_> {
+impl<'a> Permissions<'a> {
     /// Runs `apply` if the rules allow `mutation`. After a refusal the record may be half changed.
     pub(crate) fn enforce(
-        self,
+        &mut self,
         record: &mut Record,
         mutation: &Mutation,
         apply: &dyn Fn(&mut Record) -> Result<(), Refusal>,
@@ -77,7 +79,8 @@ impl Permissions<'_> {
             (record.value, record.stamps) = Default::default();
             return apply(record);
         }
-        let Some(rule) = self.rule(path) else { return apply(record) };
+        self.recent = self.rule(path);
+        let Some(rule) = self.recent else { return apply(record) };
         let operation = match (op, record.value.is_some()) {
             (_, false) if *exists == Some(true) => return apply(record),
             // A tombstone would defeat another member's concurrent creation.
@@ -112,8 +115,8 @@ impl Permissions<'_> {
         })
     }
 
-    fn rule(&self, path: &DocPath) -> Option<WriteRule<'_>> {
-        self.rules?.find(path)
+    fn rule(&self, path: &DocPath) -> Option<WriteRule<'a>> {
+        self.recent.filter(|rule| rule.matches(path)).or_else(|| self.rules?.find(path))
     }
 
     fn may(self, rule: &WriteRule<'_>, operation: usize, path: &DocPath, record: &Record) -> bool {
