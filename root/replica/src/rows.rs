@@ -86,8 +86,6 @@ pub mod order_rows {
     pub const PAST_GROUPS: u8 = 9;
     /// The discard records of the journal, with their positions.
     pub const DISCARD: u8 = 21;
-    /// How far each log was sequenced when a space switched to write rules.
-    pub const BEFORE_RULES: u8 = 22;
 }
 
 /// A row is not what we wrote: the index is damaged and must be rebuilt.

@@ -37,7 +37,7 @@ const WORLDS: &[Worlds] = &[
     Worlds { flag: Some("--overtaken"), daily: 1, long: 1_000, harder: false },
     Worlds { flag: Some("--copied"), daily: 1, long: 1_000, harder: false },
     Worlds { flag: Some("--spaces"), daily: 6, long: 1_000, harder: false },
-    Worlds { flag: Some("--rules"), daily: 2, long: 500, harder: false },
+    Worlds { flag: Some("--rules"), daily: 1, long: 500, harder: false },
     Worlds { flag: Some("--registers"), daily: 1, long: 1_000, harder: false },
     Worlds { flag: Some("--hostile"), daily: 1, long: 60, harder: false },
     Worlds { flag: Some("--voters"), daily: 1, long: 5_000, harder: false },

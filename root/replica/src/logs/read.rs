@@ -39,10 +39,10 @@ impl Logs {
         forks: &Forks,
         access: &Access,
         log: &LogId,
-        (after, until): (u64, u64),
+        after: u64,
     ) -> Result<Option<Run>> {
         let enough = if forks.is_known(log) { RUN_BYTES_MAX } else { BYTES_SHIPPED };
-        self.pack_run_limited(access, log, after, (enough, until))
+        self.pack_run_limited(access, log, after, (enough, u64::MAX))
     }
 
     /// A run that ends at the first signature after `enough` bytes or after the event `until`.

@@ -1,12 +1,10 @@
 //! Keeps a space's events from devices that cannot enforce its write rules.
 //!
-//! Such a device would show denied writes as pending for ever. It still gets the events that
-//! precede the switch, because it asks for an update only once it has applied the order that far.
+//! Such a device would show denied writes as pending for ever. An older pod stays connected, so
+//! that its own writes are still copied.
 
-use crate::rows::{order_rows, space};
-use crate::{Access, CloseReason, Feature, Io, Logs, Membership, Peers, Result};
+use crate::{CloseReason, Feature, Io, Membership, Peers};
 use rhizome_identity::DeviceId;
-use rhizome_log::LogId;
 
 impl Peers {
     /// Whether `device` reads documents and is not known to enforce this space's write rules.
@@ -16,26 +14,8 @@ impl Peers {
             && !self.supports(device, Feature::WriteRules)
     }
 
-    /// The last event of `log` that `device` may be sent.
-    pub(crate) fn shipping_limit(
-        &self,
-        members: &Membership,
-        access: &Access,
-        device: &DeviceId,
-        log: &LogId,
-    ) -> Result<u64> {
-        if !self.is_outdated(members, device) {
-            return Ok(u64::MAX);
-        }
-        let row = access.index.get(&key(log))?;
-        Ok(row.and_then(|row| row.first_chunk().copied()).map_or(0, u64::from_be_bytes))
-    }
-
-    /// Records how far each log was sequenced when the switch was committed.
-    pub(crate) fn note_rules_switch(&self, members: &Membership, logs: &Logs, io: &mut Io) {
-        for (log, state) in logs.iter() {
-            io.access.index.put(key(log), state.row.placed.to_be_bytes().to_vec());
-        }
+    /// Handles the peers that are connected when the switch is committed.
+    pub(crate) fn note_rules_switch(&self, members: &Membership, io: &mut Io) {
         for device in self.devices().filter(|device| self.support_level(device) > 0) {
             self.close_outdated_browser(members, io, *device);
         }
@@ -47,8 +27,4 @@ impl Peers {
             io.close(peer, CloseReason::Anew);
         }
     }
-}
-
-fn key(log: &LogId) -> Vec<u8> {
-    [&[space::ORDER, order_rows::BEFORE_RULES], log.to_bytes().as_slice()].concat()
 }

@@ -377,7 +377,7 @@ impl Replica {
                     order.note_generation(members, record, row.seen);
                 }
                 if !had_rules && members.has_write_rules() {
-                    peers.note_rules_switch(members, logs, io);
+                    peers.note_rules_switch(members, io);
                 }
                 logs.note_removals(members, io.access, &before)?;
                 self.control_changed(io.effects);

@@ -239,24 +239,18 @@ impl Replica {
                     io.effects
                         .extend(parts.map(|heads| Effect::Send(device, Message::Heads { heads })));
                 }
+                // The log waits for the peer's support statement.
+                SessionEffect::Ship { log, .. } if peers.is_outdated(members, &device) => {
+                    todo.extend(peers.step_session(device, SessionInput::Refused(log)));
+                }
                 SessionEffect::Ship { log, after } => {
-                    let until = peers.shipping_limit(members, io.access, &device, &log)?;
-                    let run = match after < until {
-                        true => logs.pack_shipment(forks, io.access, &log, (after, until))?,
-                        false => None,
-                    };
-                    let (to, bytes) = match run {
+                    let (to, bytes) = match logs.pack_shipment(forks, io.access, &log, after)? {
                         Some(run) => {
                             let shipped = (run.signature.head.seq, run.bytes());
                             if !planted(Bug::OutboxDrops) || io.effects.len() < 4 {
                                 io.send(device, Message::Run { run });
                             }
                             shipped
-                        }
-                        // The peer is outdated, so the log waits for its support statement.
-                        None if until < u64::MAX => {
-                            todo.extend(peers.step_session(device, SessionInput::Refused(log)));
-                            continue;
                         }
                         // The events are pruned, so the peer needs the checkpoint.
                         None => {

@@ -69,6 +69,10 @@ impl<'a> Space<'a> {
     pub fn add_host(&mut self) {
         let host =
             self.world.link(self.founder, DeviceKind::CloudPeer).expect("an owner adds a host");
+        if self.world.ruled.is_some() {
+            // Under write rules, a new voter must have announced its support.
+            self.meet(self.founder, host);
+        }
         self.command(
             self.founder,
             SpaceCommand::SetVoter { device: self.world.devices[host].id() },

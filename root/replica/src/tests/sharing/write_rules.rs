@@ -44,10 +44,10 @@ fn an_outdated_device_gets_the_events_after_the_switch_once_it_is_updated() {
     world.submit(HOST, request).unwrap();
     let old = world.start(HOST, keys);
     world.nodes[old].replica.set_support_level(1);
+    world.connect(old, HOST);
     world.post(FOUNDER, "before");
     world.change(FOUNDER, SpaceCommand::EnableWriteRules).unwrap();
     world.post(FOUNDER, "after");
-    world.connect(old, HOST);
     assert!(world.nodes[old].replica.has_write_rules());
     assert_eq!((world.effective(old), world.pending(old)), (vec!["before".to_owned()], 0));
     let handover = Command::Space(SpaceCommand::SetVoter { device: world.id(old) });

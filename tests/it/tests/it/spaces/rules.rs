@@ -104,20 +104,16 @@ async fn the_release_syncs_a_space_up_to_its_write_rules_and_the_rest_after_its_
     let forced = format!("{} --force", set_command(&world));
     refused(&ana, &forced, 11, "update the cloud peer");
 
-    // Ben is behind at the switch, and must still get far enough to ask for an update.
-    ben.stop().await;
     update(&mut cloud).await;
     write(&ana, "before", "seen");
+    reads(&ben, "before", "seen").await;
     refused(&ana, &set_command(&world), 11, "Ben");
     eventually(&ana, &forced, |_| true).await;
     run(&ana, &post(&ana, "a"));
-    ben.start().await;
-    reads(&ben, "before", "seen").await;
-    let asks = |it: &Json| it.to_string().contains("update rhizome");
-    eventually(&ben, "status --space Trip", asks).await;
+    assert!(run(&ana, "space show Trip")["warnings"].to_string().contains("Ben needs"));
+    run(&ben, "data set notes/after text=kept --space Trip --wait copied");
     fails(&ben, "data get posts/a --space Trip", "RZ-0105");
     run(&ben, "data set posts/a text=forged --space Trip");
-    run(&ben, "data set notes/after text=kept --space Trip");
 
     update(&mut ben).await;
     reads(&ana, "after", "kept").await;
