@@ -24,7 +24,8 @@ export async function signIn({ link, kit, as = 'Browser' }, open) {
     const found = await call(caller, host, 'recover', { ...fields, name: as });
     const enroll = async () => {
       await call(caller, host, 'admit', { ...fields, record: found.records.at(-1) });
-      const [genesis, keys, ...records] = [found.genesis, found.keys, ...found.records].map(fromHex);
+      const [genesis, keys] = [found.genesis, found.keys].map(fromHex);
+      const records = found.records.map(fromHex);
       return { genesis, keys, records, device: found.device, address: host.address };
     };
     pod = await open({ enroll });

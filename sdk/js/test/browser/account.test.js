@@ -14,13 +14,13 @@ const skip = noPod || (program ? false : 'no Chromium');
 async function tab(browser) {
   const page = await browser.tab();
   await page.evaluate((app) => {
-    globalThis.use = (pod) => void Object.assign(globalThis, { rhizome: pod, db: pod.connect(app) });
+    globalThis.use = (pod) => Object.assign(globalThis, { rhizome: pod, db: pod.connect(app) });
     globalThis.trip = async () => (await rhizome.spaces.open('Trip')).connect(app);
   }, APP);
   return page;
 }
 
-/** A profile with its own storage. Sharing one process keeps the test short. */
+/** An incognito profile with its own storage. Sharing one process keeps the test short. */
 async function profile(browser) {
   const context = await browser.connection.newContext();
   return Object.assign(new Browser(), { site: browser.site, context });
@@ -104,7 +104,7 @@ async function prune(page, tenants) {
 }
 
 test('sign up, share, link, remove, prune, erase, sign in and add a pod', { skip }, async (t) => {
-  const [{ host, newLink, tenants }, browser] = await Promise.all([signupHost(t), Browser.start(t)]);
+  const [{ host, newLink, tenants }, browser] = [await signupHost(t), await Browser.start(t)];
   const profiles = [browser, await profile(browser), await profile(browser)];
   const [first, second, guest] = await Promise.all(profiles.map(tab));
   const { id, url: link } = await newLink({ quota_bytes: 2 << 20 });
@@ -115,13 +115,14 @@ test('sign up, share, link, remove, prune, erase, sign in and add a pod', { skip
 
   await linkDevice(linkFrom(first), joinIn(second));
   assert.equal(await joinSpace(second, invite), member);
+  const anasDevices = () => guest.evaluate(async () => {
+    return (await rhizome.spaces.list())[0].members.find(({ name }) => name === 'Ana').devices;
+  });
+  await eventually(anasDevices, 2);
   const founder = (await account(first, 'devices')).find((device) => device.this).id;
   await assert.rejects(account(second, 'remove', founder), /use the recovery kit/);
   await account(second, 'remove', founder, kit);
   await eventually(() => first.evaluate(async () => (await rhizome.status()).removed), true);
-  const anasDevices = () => guest.evaluate(async () => {
-    return (await rhizome.spaces.list())[0].members.find(({ name }) => name === 'Ana').devices;
-  });
   await eventually(anasDevices, 1);
   await writeShared(guest, 'Oslo');
   await eventually(() => readShared(second), { body: 'Oslo' });
@@ -130,7 +131,8 @@ test('sign up, share, link, remove, prune, erase, sign in and add a pod', { skip
   await prune(second, tenants);
   const phone = (await account(second, 'devices')).find((device) => device.this).id;
   await first.evaluate(() => rhizome.erase({ force: true }));
-  await second.evaluate(() => rhizome.erase());
+  // It refuses while a background write to the keyring is unsent.
+  await eventually(() => second.evaluate(() => rhizome.erase()), undefined);
 
   await second.evaluate(() => open().then(() => db.doc('notes/draft').set({ body: 'local' })));
   await signIn(second, { link, kit });
@@ -148,6 +150,7 @@ test('sign up, share, link, remove, prune, erase, sign in and add a pod', { skip
   const promote = () => rhizome.account.promote('passkey').catch(({ id }) => id);
   assert.equal(await first.evaluate(promote), 'RZ-0224');
 
+  await eventually(async () => (await account(second, 'devices')).length, 3);
   const pod = await NativePod.empty(t);
   await linkDevice(linkFrom(second), joinOn(pod));
   const onPod = async (request) => (await pod.ask('data.get', request)).document.fields;
