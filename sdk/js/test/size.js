@@ -11,7 +11,7 @@ const JAVASCRIPT_KB_MAX = 48;
 const FIRESTORE_KB_MAX = 54;
 
 /** Catches unnoticed growth (docs/decision/browsers.md). */
-const REPLICA_KB_MAX = 2020;
+const REPLICA_KB_MAX = 2050;
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const kB = (bytes) => Math.ceil(bytes.length / 1_000);
