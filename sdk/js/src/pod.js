@@ -145,6 +145,7 @@ export class Pod {
     const tickets = answers.map((answer) => /^{"awaits":(\d+)}$/.exec(answer)?.[1]);
     // Whoever asks again, because this page ended before the answer, must not do it twice.
     group.forEach(({ answered }, at) => answered?.(tickets[at] ? NOT_CONFIRMED : answers[at]));
+    this.#disk.noteRequests(group);
     // Before listeners wait for the disk: whoever comes second shares the fate of later writes.
     const refused = this.#disk.kept().catch(refusal);
     const placed = tickets.map((ticket) => ticket && this.#await(Number(ticket), refused));
@@ -483,7 +484,8 @@ export class Pod {
     try {
       result = [true, JSON.stringify((await this.operations[request.op](request, controller.signal)) ?? null)];
     } catch (error) {
-      result = [false, JSON.stringify(errorJson(error))];
+      const { hint, ...rest } = errorJson(error);
+      result = [false, JSON.stringify({ ...rest, try: hint, exit: 1 })];
     }
     if (this.#running.delete(id)) this.#replica?.respond(id, ...result);
   }

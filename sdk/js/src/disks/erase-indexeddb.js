@@ -2,7 +2,7 @@
 
 import { RhizomeError } from '../error.js';
 import { devServer } from '../neighbours.js';
-import { NEXT, SPACE, done } from './indexeddb.js';
+import { NEXT, SPACE, deleteDatabase } from './indexeddb.js';
 
 /** A tab releases its lock shortly after closing the pod. */
 const LOCK_TIMEOUT_MS = 3_000;
@@ -44,7 +44,7 @@ export async function eraseDatabases(pod, check) {
       check?.();
       // Each identity that the pod joined, and each space, has its own database.
       const own = names.filter((name) => name === first || [NEXT, SPACE].some((kind) => name.startsWith(first + kind)));
-      for (const name of own.sort().reverse()) await done(indexedDB.deleteDatabase(name));
+      for (const name of own.sort().reverse()) await deleteDatabase(name);
     });
   } catch (error) {
     if (error !== signal.reason) throw error;

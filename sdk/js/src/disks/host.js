@@ -32,6 +32,9 @@ export class Host {
   /** Takes over the answers that another disk has for other tabs, if disks of this kind have any. */
   takeAnswers() {}
 
+  /** Receives the requests that caused the latest writes. */
+  noteRequests() {}
+
   /** Whether [`saveIndex`] keeps anything. */
   savesIndex = false;
 

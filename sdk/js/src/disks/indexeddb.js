@@ -11,6 +11,7 @@
 import { RhizomeError } from '../error.js';
 import { Host } from './host.js';
 import { MemoryDisk } from './memory.js';
+import { Reserve, isDeletion } from './reserve.js';
 import { seal, unseal } from './sealed.js';
 
 const VERSION = 1;
@@ -19,6 +20,10 @@ const STORES = ['identity', 'names', 'parts', 'answers'];
 /** Files of more parts are written as one, a moment after they were opened: many small ones take long to read. */
 const PARTS_MAX = 64;
 const JOINED_AFTER_MS = 1_000;
+
+/** After a prune, refused writes wait this often and this long for the browser to free the space. */
+const COMPACTIONS_MAX = 8;
+const COMPACTION_MS = 500;
 
 /** Behind the name of a pod: a line break, so that no app's pod is called the same. */
 export const NEXT = '\nnext';
@@ -33,8 +38,22 @@ export function spaceDatabases(pod) {
     // Firefox cannot list databases before version 126; it opens an empty one instead.
     has: async (id) => (await indexedDB.databases?.())?.some(({ name }) => name === database(id)) ?? true,
     open: (id) => BrowserDisk.open(pod + SPACE + id),
-    erase: (id) => done(indexedDB.deleteDatabase(database(id))),
+    erase: (id) => deleteDatabase(database(id)),
   };
+}
+
+/** Deletes a database and its quota reserve. */
+export async function deleteDatabase(name) {
+  await done(indexedDB.deleteDatabase(name));
+  await new Reserve(name).release();
+}
+
+/** Chromium counts deleted rows against the quota until it compacts, as it does when a database is deleted. */
+async function promptCompaction() {
+  const name = 'rhizome-compaction';
+  await done(indexedDB.open(name)).then((scratch) => scratch.close(), () => {});
+  indexedDB.deleteDatabase(name);
+  await new Promise((resolve) => setTimeout(resolve, COMPACTION_MS));
 }
 
 const IV_BYTES = 12;
@@ -66,6 +85,8 @@ export class BrowserDisk extends Host {
   /** Who waits for the changes, and whether a transaction is under way. */
   #waiting = [];
   #isWriting = false;
+  #reserve;
+  #compactionsLeft = 0;
 
   /** Called when the files may be gone, or another page's. Opening them anew tells. */
   doubted = () => {};
@@ -77,6 +98,7 @@ export class BrowserDisk extends Host {
   static async open(name, mark) {
     const disk = new BrowserDisk();
     disk.#name = name;
+    disk.#reserve = new Reserve(`rhizome/${name}`);
     await disk.#connect();
     try {
       if (mark && mark !== markOf(await disk.note('this'))) throw cleared();
@@ -287,6 +309,10 @@ export class BrowserDisk extends Host {
     this.#isNew = true;
   }
 
+  noteRequests(requests) {
+    if (this.#isNew && this.#changes.length > 0) this.#changes.at(-1).requests = requests;
+  }
+
   create(name) {
     this.#memory.create(name);
     const number = (this.#lastNumber += 1);
@@ -307,12 +333,18 @@ export class BrowserDisk extends Host {
       (stores) => stores.parts.put(part, [number, offset]),
       () => this.#memory.truncate(name, offset),
     );
+    this.#changes.at(-1).appendsTo = number;
     if (this.#isBegun) return;
     this.#isBegun = true;
     this.#note((stores) => stores.identity.put(true, 'begun'), () => (this.#isBegun = false));
   }
 
   truncate(name, size) {
+    if (size === this.#memory.size(name)) {
+      // A segment is closed. Chromium stores it best as one value, but that must not fail a write.
+      setTimeout((file) => this.#join([file]), 0, [name, this.#number(name)]);
+      return;
+    }
     const [number, before] = [this.#number(name), this.#memory.bytes(name)];
     this.#memory.truncate(name, size);
     const kept = before.slice(0, size);
@@ -340,6 +372,7 @@ export class BrowserDisk extends Host {
         this.#numbers.set(name, number);
       },
     );
+    this.#changes.at(-1).removes = number;
   }
 
   rename(from, to) {
@@ -419,13 +452,34 @@ export class BrowserDisk extends Host {
       const [changes, waiting] = [this.#changes, this.#waiting];
       [this.#changes, this.#waiting] = [[], []];
       try {
-        if (changes.length > 0) await this.#commit(changes);
+        if (changes.length > 0) await this.#commitWithinQuota(changes);
         for (const { resolve } of waiting) resolve();
       } catch (error) {
         this.#undo(changes, waiting, error);
       }
     }
     this.#isWriting = false;
+  }
+
+  /** Pruning and deleting may use the reserve; other writes may not. */
+  async #commitWithinQuota(all) {
+    const removed = new Set(all.flatMap(({ removes }) => removes ?? []));
+    const changes = all.filter(({ appendsTo }) => !removed.has(appendsTo));
+    if (removed.size > 0) await this.#reserve.release();
+    for (let isRetry = false; ; isRetry = true) {
+      try {
+        await this.#commit(changes);
+        break;
+      } catch (error) {
+        if (error?.name !== 'QuotaExceededError') throw error;
+        if (!isRetry && all.some(({ requests }) => requests?.some(isDeletion))) await this.#reserve.release();
+        else if ((this.#compactionsLeft -= 1) >= 0) await promptCompaction();
+        else throw error;
+      }
+    }
+    if (removed.size > 0) this.#compactionsLeft = COMPACTIONS_MAX;
+    const sizes = Array.from(this.#numbers.keys(), (name) => this.#memory.size(name));
+    await this.#reserve.fit(sizes.reduce((sum, size) => sum + size, 0));
   }
 
   async #commit(changes) {
