@@ -25,7 +25,7 @@ export async function bundle(entry, copied, packages = HERE) {
     format: 'esm',
     jsx: 'automatic',
     jsxImportSource: 'preact',
-    plugins: packages === HERE ? [] : [packagesIn(packages)],
+    plugins: [packagesIn(packages)],
     metafile: true,
     write: false,
   });
@@ -39,7 +39,7 @@ export async function bundle(entry, copied, packages = HERE) {
 }
 
 /**
- * Resolves packages in `resolveDir`, even if the source tree has its own `node_modules`.
+ * Resolves packages in `resolveDir`, also for the SDK's sources: CodeMirror breaks with two copies.
  * @type {(resolveDir: string) => import('esbuild').Plugin}
  */
 const packagesIn = (resolveDir) => ({

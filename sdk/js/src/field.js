@@ -124,6 +124,7 @@ class BoundField {
       // What was typed and not saved stays, and makes the document anew.
       const isSaved = this.#text && this.#underWay === 0 && this.#seen(this.#shown) === this.field.value;
       if (isSaved) this.field.value = '';
+      this.field.showChanges?.([]);
       this.#text = this.#opening = this.#failed = this.#unanswered = undefined;
       [this.#shown, this.#news, this.#underWay, this.#isMissing] = ['', [], 0, true];
       this.#sync();
@@ -185,6 +186,7 @@ class BoundField {
     if (this.#seen(this.#shown) === field.value) return;
     // What was typed moves with its place.
     this.#show((caret) => (typed ? this.#inField(at) + caret - typed.at : this.#inField(now(caret))));
+    field.showChanges?.(news);
   }
 
   /** A text as the field has it. */

@@ -84,7 +84,7 @@ async function typeTogether({ ana, ben }) {
   await Promise.all([typeAtEnd(ana, ' tea'), typeAtEnd(ben, ' rice')]);
   await Promise.all([typed(ana, 'rice'), typed(ben, 'tea')]);
   for (const [tab, name] of [[ana, 'Ben'], [ben, 'Ana']]) {
-    await tab.field('Text').locator(`.peer[data-name=${name}]`).waitFor({ state: 'attached' });
+    await tab.field('Text').locator(`.cm-peer[data-name=${name}]`).waitFor({ state: 'attached' });
   }
 }
 

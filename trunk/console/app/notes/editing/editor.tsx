@@ -4,10 +4,11 @@ import { acceptCompletion } from '@codemirror/autocomplete';
 import { defaultKeymap, history, historyKeymap, indentWithTab } from '@codemirror/commands';
 import { markdownKeymap, markdownLanguage } from '@codemirror/lang-markdown';
 import { indentUnit } from '@codemirror/language';
-import { Compartment, type Extension, Transaction } from '@codemirror/state';
+import { Compartment, type Extension } from '@codemirror/state';
 import { EditorView, keymap, placeholder } from '@codemirror/view';
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
+import { bindSource, sharedCursors } from '../../../../../sdk/js/src/codemirror/index.js';
 import { Button } from '../../components/controls.tsx';
 import { showError } from '../../ui/controls.js';
 import { pickFiles } from '../../ui/files.js';
@@ -16,11 +17,11 @@ import { asText } from '../catalog/entry.ts';
 import { useWorkspace } from '../workspace.ts';
 import { FORMATS } from './commands.ts';
 import { completion } from './completion.ts';
-import { sharedCursors } from './cursors.ts';
+import { cursorChannel } from './presence.ts';
 import type { NoteSession } from './session.ts';
 import { theme } from './theme.ts';
 
-const REMOTE = [Transaction.remote.of(true), Transaction.addToHistory.of(false)];
+const binding = new Compartment();
 const presence = new Compartment();
 
 const EXTENSIONS = [
@@ -31,6 +32,7 @@ const EXTENSIONS = [
   keymap.of([{ key: 'Tab', run: acceptCompletion }, indentWithTab]),
   placeholder('Start writing…'),
   theme,
+  binding.of([]),
   presence.of([]),
   EditorView.lineWrapping,
   // Keeps the cursor clear of the toolbars and the phone's tab bar.
@@ -101,22 +103,31 @@ function useEditorView(session: NoteSession) {
   const { view, element } = useMemo(() => createView(session, completion(index, origin)), []);
   useLayoutEffect(() => {
     host.current?.append(element);
-    session.onChanges = (changes) => view.dispatch({ changes, annotations: REMOTE });
+    view.dispatch({ effects: binding.reconfigure(bindSession(session)) });
     session.sync();
     (session.title ? view : title.current)?.focus();
     return () => {
-      session.onChanges = undefined;
       view.destroy();
       session.save();
     };
   }, []);
   const { backend, address } = session;
   useLayoutEffect(() => {
-    const cursors = address.space ? sharedCursors(backend, address.path, session.id) : [];
+    const channel = cursorChannel(backend, address.path, session.id);
+    const cursors = address.space ? sharedCursors(channel) : [];
     view.dispatch({ effects: presence.reconfigure(cursors) });
   }, [address.space, address.path]);
   return { view, host, title };
 }
+
+const bindSession = (session: NoteSession) =>
+  bindSource((show) => {
+    session.onChanges = show;
+    return {
+      type: (changes) => session.type(changes),
+      close: () => (session.onChanges = undefined),
+    };
+  });
 
 function createView(session: NoteSession, extension: Extension) {
   const element = document.createElement('div');
@@ -128,12 +139,6 @@ function createView(session: NoteSession, extension: Extension) {
     doc: session.text,
     selection: { anchor: session.text.length },
     extensions: [EXTENSIONS, extension],
-    dispatchTransactions(transactions, self) {
-      self.update(transactions);
-      for (const one of transactions) {
-        if (one.docChanged && !one.annotation(Transaction.remote)) session.type(one.changes);
-      }
-    },
   });
   return { view, element };
 }

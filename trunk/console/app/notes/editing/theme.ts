@@ -33,19 +33,7 @@ const layout = EditorView.theme({
     background: 'var(--good-fill)',
     color: 'var(--good)',
   },
-  '.peer': { position: 'relative', margin: '0 -1px', borderLeft: '2px solid var(--warn)' },
-  '.peer::after': {
-    content: 'attr(data-name)',
-    position: 'absolute',
-    inset: 'auto auto 90% -2px',
-    padding: '0 4px',
-    borderRadius: '4px',
-    background: 'var(--warn)',
-    color: 'var(--surface)',
-    font: '600 0.6875rem/1.3 system-ui',
-    whiteSpace: 'nowrap',
-    pointerEvents: 'none',
-  },
+  '.cm-peer': { '--peer-color': 'var(--warn)', '--peer-text': 'var(--surface)' },
 });
 
 export const theme = [layout, syntaxHighlighting(highlights)];
