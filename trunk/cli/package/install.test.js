@@ -103,7 +103,7 @@ test('npm installs a working SDK from a Git URL', () => {
   const cwd = folder();
   writeFileSync(join(cwd, 'package.json'), '{}');
   const guide = readFileSync(join(ROOT, 'docs/guide/javascript.md'), 'utf8');
-  const [command] = guide.match(/^git clone [^`]+/m);
+  const [command] = guide.match(/^npm install git\+URL$/m);
   run('sh', ['-c', command.replace('URL', '"$0"'), pathToFileURL(ROOT).href], { cwd });
   const app = `import { Rhizome } from '@rhizome/sdk';
     const rhizome = await Rhizome.open('data');

@@ -13,6 +13,7 @@ const TOP: &[&str] = &[
     "README.md",
     "docs",
     "examples",
+    "package.json",
     "root",
     "sdk",
     "target",

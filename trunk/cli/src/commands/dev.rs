@@ -58,7 +58,12 @@ fn command(here: &Path, devices: Option<u8>) -> Result<Command, ApiError> {
         let message = format!("no package.json in {} or any parent folder", here.display());
         ApiError::new(Problem::INVALID, message).hint("npm create @rhizome@latest NAME")
     })?;
-    let start = |name| Ok(package(project, name, "npm install @rhizome/sdk")?.join(START));
+    let start = |name| {
+        let package = package(project, name, "npm install @rhizome/sdk")?;
+        // A package from Git keeps the repository's layout.
+        let nested = package.join("sdk/js");
+        Ok(if nested.is_dir() { nested } else { package }.join(START))
+    };
     let start = start(SDK).or_else(|missing: ApiError| {
         start(FIREBASE).ok().filter(|start| start.is_file()).ok_or(missing)
     })?;
