@@ -10,6 +10,7 @@ import { RhizomeError } from './error.js';
 import { Files } from './files/files.js';
 import { OpenPod } from './open-pod.js';
 import { platform } from './platform.js';
+import './platform/preload.js';
 import { Spaces } from './spaces/spaces.js';
 import { reduce } from './views/reduce.js';
 

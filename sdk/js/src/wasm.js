@@ -1,7 +1,7 @@
 // Loads the replica once. Nothing happens at import.
 
 import { RhizomeError } from './error.js';
-import { platform } from './platform.js';
+import { platform, preloaded } from './platform.js';
 
 let loading;
 
@@ -25,14 +25,12 @@ export function loadReplica(source) {
 }
 
 function wayOut(message) {
-  if (/Text(En|De)coder/.test(message)) return "for Jest's jsdom, copy TextEncoder and TextDecoder from node:util to globalThis in setupFiles";
   if (/unsafe-eval|CSP|Content.Security/i.test(message)) return "allow WebAssembly in the Content Security Policy: script-src 'self' 'wasm-unsafe-eval'";
-  if (/Cannot find module/.test(message)) return 'the package is not built: run `cargo verify js` in the clone and reinstall';
   return 'serve rhizome_wasm_bg.wasm with the page (webpack: check output.publicPath), or pass its URL to init()';
 }
 
 async function load(source) {
-  const wasm = await import('../wasm/rhizome_wasm.js');
+  const wasm = preloaded.bindings ?? (await import('../wasm/rhizome_wasm.js'));
   await wasm.default({ module_or_path: source ?? (await (await platform()).replicaSource()) });
   return wasm;
 }

@@ -21,7 +21,7 @@ const STORES = ['identity', 'names', 'parts', 'answers'];
 const PARTS_MAX = 64;
 const JOINED_AFTER_MS = 1_000;
 
-/** After a prune, refused writes wait this often and this long for the browser to free the space. */
+/** After a deletion or prune, refused writes wait this often and this long for the browser to free the space. */
 const COMPACTIONS_MAX = 8;
 const COMPACTION_MS = 500;
 
@@ -465,14 +465,18 @@ export class BrowserDisk extends Host {
   async #commitWithinQuota(all) {
     const removed = new Set(all.flatMap(({ removes }) => removes ?? []));
     const changes = all.filter(({ appendsTo }) => !removed.has(appendsTo));
-    if (removed.size > 0) await this.#reserve.release();
+    const makeSpace = () => {
+      this.#compactionsLeft = COMPACTIONS_MAX;
+      return this.#reserve.release();
+    };
+    if (removed.size > 0) await makeSpace();
     for (let isRetry = false; ; isRetry = true) {
       try {
         await this.#commit(changes);
         break;
       } catch (error) {
         if (error?.name !== 'QuotaExceededError') throw error;
-        if (!isRetry && all.some(({ requests }) => requests?.some(isDeletion))) await this.#reserve.release();
+        if (!isRetry && all.some(({ requests }) => requests?.some(isDeletion))) await makeSpace();
         else if ((this.#compactionsLeft -= 1) >= 0) await promptCompaction();
         else throw error;
       }

@@ -3,6 +3,7 @@
 
 import { OpenPod } from '../open-pod.js';
 import { platform } from '../platform.js';
+import '../platform/preload.js';
 import { inSpace } from '../spaces/backend.js';
 import { FirestoreError } from './error.js';
 

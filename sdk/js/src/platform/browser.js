@@ -42,7 +42,7 @@ export async function replicaSource() {
  * that address as it is. The package has its own name there, or Firebase's.
  */
 async function inPackage(missed) {
-  for (const name of ['@rhizome/sdk', 'firebase']) {
+  for (const name of ['@rhizome/sdk', 'firebase', '@rhizome/sdk/sdk/js', 'firebase/sdk/js']) {
     const found = await fetch(missed.replace(/wasm\/[^/]*$/, `${name}/$&`));
     if (found.headers.get('content-type') === 'application/wasm') return found;
   }

@@ -21,6 +21,9 @@ const GENESIS = 'genesis';
 /** Marks a method, so that a leader with an older SDK refuses it instead of ignoring its `space`. */
 const IN_SPACE = ' in a space';
 
+/** Requests that are safe to repeat without the leader's record of its answers. */
+const READS = /^(standing|genesis|\w+\.(get|query|aggregate|read|list|show|history|search|changes|status))\b/;
+
 /** How long a tab that could not take over waits before it tries again, in milliseconds. */
 const TRY_AGAIN_MS = 1_000;
 
@@ -71,16 +74,8 @@ export class Tabs {
     const tabs = new Tabs();
     tabs.#name = `rhizome/${devServer()?.nameOf(name) ?? name}`;
     const found = new Promise((resolve, reject) => (tabs.#found = { resolve, reject }));
-    tabs.#channel = new BroadcastChannel(tabs.#name);
-    tabs.#channel.onmessage = ({ data }) => tabs.#hear(data);
-    await tabs.#hold(tabs.#life(tabs.#me)).catch((error) => {
-      tabs.#channel.close();
-      throw error.name === 'SecurityError' ? forbidden() : told(error);
-    });
     tabs.#linking = linking;
-    tabs.#standBy();
-    tabs.#leaveWithPage();
-    tabs.#post({ kind: 'hello' });
+    await tabs.#enter();
     try {
       await found;
       if (tabs.#linking) await tabs.#join();
@@ -91,6 +86,22 @@ export class Tabs {
     // Whoever takes over needs the program, and may have no network then.
     loadReplica().catch(() => {});
     return tabs;
+  }
+
+  /** Joins the site's other tabs. */
+  async #enter() {
+    const { signal } = this.#closed;
+    const channel = new BroadcastChannel(this.#name);
+    signal.addEventListener('abort', () => channel.close());
+    await this.#hold(this.#life(this.#me)).catch((error) => {
+      channel.close();
+      throw error.name === 'SecurityError' ? forbidden() : told(error);
+    });
+    this.#channel = channel;
+    channel.onmessage = ({ data }) => this.#hear(data);
+    this.#standBy();
+    addEventListener('pagehide', ({ persisted }) => persisted && this.#suspend(), { signal });
+    this.#post({ kind: 'hello' });
   }
 
   /** Answers a request; what it wrote is durable when this resolves. */
@@ -169,7 +180,6 @@ export class Tabs {
     await pod?.close();
     this.#fail(closed('request interrupted: the pod was closed; a write in flight may have been saved'));
     this.#closed.abort();
-    this.#channel.close();
   }
 
   /** The pod that this tab knew is no more, and it does not go on with another. All are told. */
@@ -184,16 +194,26 @@ export class Tabs {
   }
 
   /**
-   * A browser may keep a page that was left, to come back to it. Another page leads then, and this one
-   * begins anew.
+   * The page enters the back/forward cache. It releases its locks and connections, so that another page
+   * can lead, and returns as a new tab with the same listeners.
    */
-  #leaveWithPage() {
-    const leave = ({ persisted }) => {
-      if (!persisted) return;
-      this.#closed.abort();
-      addEventListener('pageshow', () => location.reload(), { once: true });
-    };
-    addEventListener('pagehide', leave, { signal: this.#closed.signal });
+  async #suspend() {
+    const [pod, inFlight] = [this.#pod, [...this.#asked]];
+    this.#pod = this.#leader = this.#channel = undefined;
+    for (const ends of this.#served.values()) for (const end of ends.values()) end();
+    this.#served.clear();
+    this.#offline.clear();
+    pod?.setOnline(false);
+    const closing = pod?.close().catch(() => {});
+    this.#closed.abort();
+    this.#closed = new AbortController();
+    await new Promise((resolve) => addEventListener('pageshow', resolve, { once: true }));
+    await closing;
+    for (const [n, { method, reject }] of inFlight) {
+      if (!READS.test(method) && this.#asked.delete(n)) reject(interrupted());
+    }
+    this.#me = crypto.randomUUID();
+    if (!this.#closed.signal.aborted) await this.#enter().catch((error) => this.#lose(error));
   }
 
   #life(tab) {
@@ -300,13 +320,16 @@ export class Tabs {
       ends.clear();
     }
     // Whatever fails here, the next one opens the disk anew, and all wait for that.
+    const { signal } = this.#closed;
     await pod.close().catch(() => {});
+    if (signal.aborted) return;
     this.#giveWay();
     this.#standBy();
   }
 
   /** Takes over, unless this tab has closed by then. */
   async #lead() {
+    const { signal } = this.#closed;
     // The program comes while the files are read. If it does not, whoever needs it is told.
     const loaded = loadReplica().catch(() => {});
     // Another tab may have it.
@@ -315,7 +338,7 @@ export class Tabs {
     }
     const first = await BrowserDisk.open(this.#name.slice('rhizome/'.length), this.#mark);
     const pod = await this.#openOn(await latest(first));
-    if (this.#closed.signal.aborted) {
+    if (signal.aborted) {
       await pod.close();
       throw closed();
     }
@@ -382,7 +405,7 @@ export class Tabs {
   }
 
   #post(message) {
-    if (!this.#closed.signal.aborted) this.#channel.postMessage({ ...message, from: this.#me });
+    if (!this.#closed.signal.aborted) this.#channel?.postMessage({ ...message, from: this.#me });
   }
 
   #hear(message) {
@@ -407,7 +430,7 @@ export class Tabs {
     this.#mark ??= mark;
     if (mark && mark !== this.#mark) {
       // With the site's data go its locks: tabs from before and from after hear each other.
-      if (!to) this.#lose(cleared());
+      if (!to || (this.source && !this.#leader)) this.#lose(cleared());
       return;
     }
     if (!to) this.#leader = undefined;
@@ -522,6 +545,11 @@ export class Tabs {
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 const closed = (message = 'cannot run the request: the pod was closed') => RhizomeError.precondition(message);
+
+function interrupted() {
+  const message = 'request interrupted: the user left the page; a write in flight may have been saved';
+  return new RhizomeError({ code: 'unavailable', id: 'RZ-0003', message });
+}
 
 /** Browsers let no page keep anything whose cookies they block, as in a frame of another site. */
 function forbidden() {

@@ -130,7 +130,7 @@ test('a tab whose program does not come lets the next one take over', { skip }, 
   assert.equal(await third.evaluate(() => db.collection('notes').count()), 1);
 });
 
-test('a page that the browser keeps leaves the lead, and begins anew when it is shown', { skip }, async (t) => {
+test('a page that the browser keeps leaves the lead, and follows when it is shown', { skip }, async (t) => {
   const browser = await Browser.start(t);
   const [first, second] = [await browser.tab(), await browser.tab()];
   await first.evaluate(async () => {
@@ -143,13 +143,9 @@ test('a page that the browser keeps leaves the lead, and begins anew when it is 
     await open();
     await db.doc('notes/2').set({ n: 2 });
   });
-  const loaded = first.waitForEvent('load');
-  await first.evaluate(() => void setTimeout(() => dispatchEvent(new PageTransitionEvent('pageshow'))));
-  await loaded;
-  const count = await first.evaluate(async () => {
-    const { Rhizome } = await import('/src/index.js');
-    const pod = await Rhizome.open('test');
-    return pod.connect('org.example.test').collection('notes').count();
+  const count = await first.evaluate(() => {
+    dispatchEvent(new PageTransitionEvent('pageshow'));
+    return db.collection('notes').count();
   });
   assert.equal(count, 2);
 });
