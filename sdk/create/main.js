@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
 /** What there is to begin with, and which example it is. */
-const TEMPLATES = { vanilla: 'todo/web', react: 'shopping/web', node: 'todo/node' };
+const TEMPLATES = { vanilla: 'todo/web', react: 'shopping/web', chat: 'chat/web', node: 'todo/node' };
 
 const USAGE = `npm create @rhizome@latest NAME -- [--template ${Object.keys(TEMPLATES).join('|')}]
 

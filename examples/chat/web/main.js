@@ -1,9 +1,10 @@
-// A chat room for several people, with sign-in and pictures. It imports only `firebase/*`.
+// A chat room for several people, with sign-in and pictures. Only `rooms.js` is not Firebase code.
 
 import { initializeApp } from 'firebase/app';
 import { GoogleAuthProvider, getAuth, onAuthStateChanged, signInWithPopup, signOut } from 'firebase/auth';
-import { addDoc, collection, initializeFirestore, limitToLast, onSnapshot, orderBy, query, serverTimestamp } from 'firebase/firestore';
-import { getDownloadURL, getStorage, ref, uploadBytes } from 'firebase/storage';
+import { addDoc, collection, deleteDoc, initializeFirestore, limitToLast, onSnapshot, orderBy, query, serverTimestamp } from 'firebase/firestore';
+import { deleteObject, getDownloadURL, getStorage, ref, uploadBytes } from 'firebase/storage';
+import { createRoom, invite } from './rooms.js';
 
 /** @typedef {import('firebase/auth').User} User */
 
@@ -16,20 +17,27 @@ function report({ message }) {
 }
 
 /**
- * Asks for an invite link and a name, unless this browser has joined a room before.
+ * Asks for a link and a name, unless this browser has a room.
  *
- * @returns {Promise<{ space: string, memberName: string, isNew?: boolean }>}
+ * @returns {Promise<{ space: string, memberName: string, isNew?: boolean, isOwner?: boolean }>}
  */
 async function chooseRoom() {
   const saved = localStorage.getItem('chat-room');
   if (saved && !location.hash) return JSON.parse(saved);
   element('link').value = location.hash && location.href;
+  // The dev server gives everyone an account.
+  if (location.hostname.endsWith('localhost')) element('link').placeholder = 'Leave empty to create a room';
+  else element('link').required = true;
   element('join').hidden = false;
   await new Promise((resolve) => {
     element('join').onsubmit = (event) => resolve(event.preventDefault());
   });
   element('join').hidden = true;
-  return { space: element('link').value.trim(), memberName: element('name').value.trim(), isNew: true };
+  const [link, memberName] = [element('link').value.trim(), element('name').value.trim()];
+  const isOwner = !link || link.includes('#signup=');
+  report({ message: isOwner ? 'Creating the room…' : 'Joining…' });
+  const space = isOwner ? await createRoom(link, memberName) : link;
+  return { space, memberName, isOwner, isNew: true };
 }
 
 /** @param {import('firebase/firestore').QueryDocumentSnapshot} message @param {User} user */
@@ -39,9 +47,28 @@ function bubble(message, user) {
   item.append(Object.assign(document.createElement('b'), { textContent: name }), text);
   if (picture) {
     const image = item.appendChild(Object.assign(new Image(), { alt: `Picture from ${name}` }));
-    getDownloadURL(ref(getStorage(), picture)).then((url) => image.setAttribute('src', url), report);
+    // Another member wrote the path, so `ref` may throw.
+    const load = async () => (image.src = await getDownloadURL(ref(getStorage(), picture)));
+    load().catch(() => (image.alt = 'Picture unavailable'));
+  }
+  if (uid === user.uid) {
+    const onclick = () => remove(message).catch(report);
+    item.append(Object.assign(document.createElement('button'), { textContent: 'Delete', onclick }));
   }
   return item;
+}
+
+/** @param {import('firebase/firestore').QueryDocumentSnapshot} message */
+async function remove(message) {
+  const { picture } = message.data();
+  await Promise.all([deleteDoc(message.ref), picture && deleteObject(ref(getStorage(), picture))]);
+}
+
+/** @param {string} room */
+async function showInvite(room) {
+  element('invite-link').value = await invite(room);
+  element('invitation').hidden = false;
+  element('invite-link').select();
 }
 
 /** @param {import('firebase/firestore').QuerySnapshot} snapshot @param {User} user */
@@ -69,18 +96,18 @@ async function send(messages, { uid, displayName: name }) {
 }
 
 async function start() {
-  const { isNew, ...room } = await chooseRoom();
+  const { isNew, isOwner, ...room } = await chooseRoom();
   const app = initializeApp({ projectId: 'chat' });
-  // The `space` setting is all that this app knows about Rhizome.
   const messages = collection(initializeFirestore(app, room), 'messages');
   const signIn = () => signInWithPopup(getAuth(app), new GoogleAuthProvider());
   if (isNew) {
-    report({ message: 'Joining…' });
     await signIn();
     report({ message: '' });
-    localStorage.setItem('chat-room', JSON.stringify(room));
+    localStorage.setItem('chat-room', JSON.stringify({ ...room, isOwner }));
     history.replaceState(null, '', location.pathname);
   }
+  element('invite').hidden = !isOwner;
+  element('invite').onclick = () => showInvite(room.space).catch(report);
   element('sign-in').onclick = () => signIn().catch(report);
   element('sign-out').onclick = () => signOut(getAuth(app)).catch(report);
 

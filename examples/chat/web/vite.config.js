@@ -1,1 +1,3 @@
-export default { resolve: { alias: { firebase: '@rhizome/sdk' } } };
+import { rhizome } from '@rhizome/sdk/vite';
+
+export default { plugins: [rhizome()], resolve: { alias: { firebase: '@rhizome/sdk' } } };

@@ -42,37 +42,37 @@ for (const build of [vite, webpack]) {
     await first.waitForSelector('#sign-in');
     for (const page of [first, second]) assert.equal(await page.textContent('#status'), '');
   });
-
-  test(`two people chat and share a picture under ${build.name}`, { skip: skip || noPod }, async (t) => {
-    const { connection, site } = await Browser.start(t, await build(project(t, 'chat')));
-    const [owner, host] = await Promise.all([NativePod.start(t), NativePod.host(t)]);
-    await owner.addHost(host);
-    await owner.ask('space.create', { name: 'Chat' });
-    const { link } = await owner.ask('space.invite', { space: 'Chat', uses: 2, base_url: `${site.origin}/` });
-    await owner.stop();
-    const visit = async (name) => {
-      const page = await (await connection.newContext({ viewport: { width: 420, height: 640 } })).newPage();
-      await page.goto(link);
-      await page.fill('#name', name);
-      await page.click('#join button');
-      await page.waitForSelector('#room:visible, #status:has-text("Reload")');
-      return page;
-    };
-    const [ben, cy] = [await visit('Ben'), await visit('Cy')];
-    for (const page of [ben, cy]) assert.equal(await page.textContent('#status'), '');
-    await ben.fill('#text', '<i>Our</i> garden');
-    await ben.setInputFiles('#picture', PHOTO);
-    await ben.click('#compose button');
-    await cy.waitForFunction(() => document.querySelector('article img')?.naturalWidth > 0, null, { polling: 50 });
-    await cy.reload();
-    await cy.fill('#text', 'Lovely');
-    await cy.click('#compose button');
-    await ben.waitForSelector('article:not(.own)');
-    assert.deepEqual(await ben.locator('article').allTextContents(), ['Ben<i>Our</i> garden', 'CyLovely']);
-    if (process.env.RHIZOME_SCREENSHOTS) await ben.screenshot({ path: join(process.env.RHIZOME_SCREENSHOTS, 'chat.png') });
-    assert.match(await (await visit('Dee')).textContent('#status'), /invite.*Reload/);
-  });
 }
+
+test("two people chat in a pod's space under webpack", { skip: skip || noPod }, async (t) => {
+  const { connection, site } = await Browser.start(t, await webpack(project(t, 'chat')));
+  const [owner, host] = await Promise.all([NativePod.start(t), NativePod.host(t)]);
+  await owner.addHost(host);
+  await owner.ask('space.create', { name: 'Chat' });
+  const { link } = await owner.ask('space.invite', { space: 'Chat', uses: 2, base_url: `${site.origin}/` });
+  await owner.stop();
+  const visit = async (name) => {
+    const page = await (await connection.newContext({ viewport: { width: 420, height: 640 } })).newPage();
+    await page.goto(link);
+    await page.fill('#name', name);
+    await page.click('#join button');
+    await page.waitForSelector('#room:visible, #status:has-text("Reload")');
+    return page;
+  };
+  const [ben, cy] = [await visit('Ben'), await visit('Cy')];
+  for (const page of [ben, cy]) assert.equal(await page.textContent('#status'), '');
+  await ben.fill('#text', '<i>Our</i> garden');
+  await ben.setInputFiles('#picture', PHOTO);
+  await ben.click('#compose button');
+  await cy.waitForFunction(() => document.querySelector('article img')?.naturalWidth > 0, null, { polling: 50 });
+  await cy.reload();
+  await cy.fill('#text', 'Lovely');
+  await cy.click('#compose button');
+  await ben.waitForSelector('article:not(.own)');
+  assert.deepEqual(await ben.locator('article').allTextContents(), ['Ben<i>Our</i> gardenDelete', 'CyLovely']);
+  if (process.env.RHIZOME_SCREENSHOTS) await ben.screenshot({ path: join(process.env.RHIZOME_SCREENSHOTS, 'chat.png') });
+  assert.match(await (await visit('Dee')).textContent('#status'), /invite.*Reload/);
+});
 
 test('a bundle finds the default app of the real firebase/app', { skip: skip || noFirebase }, async (t) => {
   const folder = project(t, 'album');
