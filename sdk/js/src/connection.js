@@ -71,7 +71,7 @@ export function drop(socket) {
 
 function dial(address, path) {
   const server = devServer();
-  if (address === server?.address) return server.dial();
+  if (server?.reaches?.(address)) return server.dial(address);
   if (typeof WebSocket !== 'function') {
     const message = 'cannot connect to the pod: this version of Node has no WebSocket';
     const hint = 'use Node 22 or later, or run node --experimental-websocket';
@@ -261,7 +261,7 @@ export class Connection {
 
   /** Apps and pages under development talk with their own computer, which says when it ends. */
   get #isFar() {
-    return this.#path === undefined && this.#addresses[0] !== devServer()?.address;
+    return this.#path === undefined && !devServer()?.reaches?.(this.#addresses[0]);
   }
 
   /** Tries at once, with a new connection: the old one may be dead without knowing. */

@@ -94,7 +94,7 @@ test('what the settings say of devices counts, and they are there once', { skip:
     const terminal = new Terminal(project(t, settings), `'${program}' dev ${asked}`);
     const [, address] = await terminal.until(/Local: +(http\S+)[^]*press h/);
     const names = Array.from(terminal.said.matchAll(/(\w+): +http:..\1\.localhost/g), ([, name]) => name);
-    assert.deepEqual(names, wanted);
+    assert.deepEqual(names, [...wanted, 'friend']);
     const page = await (await fetch(address, { headers: { accept: 'text/html' } })).text();
     assert.equal(page.match(/rhizome-dev/g).length, 1);
     await terminal.press('r', /server restarted/);

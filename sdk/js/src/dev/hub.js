@@ -3,10 +3,14 @@
 
 import { createHash } from 'node:crypto';
 import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { CLOSED, OPEN } from '../connection.js';
 import { openDisk } from '../disks/files.js';
 import { Pod } from '../pod.js';
+import { Dice } from '../test/dice.js';
+import { Network } from '../test/network.js';
+import { CLOUD_ADDRESS, Cloud, acceptSync } from './cloud.js';
 
 /** The network between one device and the others. */
 class Way {
@@ -57,27 +61,55 @@ const open = new Map();
 /** The pod of an app under development, in a folder of its own. */
 export class Hub {
   #folder;
-  #pod;
+  /** The developer and the second person: the admin of each, and the id of its cloud peer. */
+  #people = [];
+  #cloud;
+  #network;
+  /** The name of the second person's device. */
+  friend;
   #users = 0;
   #ways = new Map();
 
   /** Opens it, or begins anew. */
   static async open(folder) {
     const hub = open.get(folder) ?? new Hub();
-    if (!hub.#pod) [hub.#folder, hub.#pod] = [folder, await Pod.open(await openDisk(folder))];
+    hub.#folder = folder;
+    if (!hub.#cloud) await hub.#start();
     open.set(folder, hub);
     hub.#users += 1;
     return hub;
   }
 
+  async #start() {
+    // First, because its lock keeps other dev servers out of the whole folder.
+    const own = await Pod.open(await openDisk(this.#folder));
+    const [cloud, network, people] = [new Cloud(join(this.#folder, 'cloud')), new Network(new Dice(1)), []];
+    await cloud.open();
+    for (const pod of [own, await Pod.open(await openDisk(join(this.#folder, 'friend')))]) {
+      const hosted = await cloud.host(pod);
+      network.joinPods([pod, pod], [hosted, hosted]);
+      people.push({ pod, host: hosted.device });
+    }
+    await network.settle();
+    [this.#cloud, this.#network, this.#people] = [cloud, network, people];
+  }
+
+  #personOf(device) {
+    return this.#people[Number(device === this.friend)];
+  }
+
   /** A name for the identity, which pages keep their storage under. */
   get identity() {
-    return createHash('sha256').update(this.#pod.device).digest('hex').slice(0, 12);
+    return createHash('sha256').update(this.#people[0].pod.device).digest('hex').slice(0, 12);
   }
 
   /** Lets a page in as a device: what it is to store. */
-  admit(name) {
-    return this.#pod.admit(name);
+  async admit(name) {
+    const { pod, host } = this.#personOf(name);
+    const admission = await pod.admit(name);
+    // The cloud peer must know the device before it dials.
+    await this.#network.settle();
+    return { ...admission, others: JSON.stringify([[host, CLOUD_ADDRESS]]) };
   }
 
   /** The network between a device and the others. */
@@ -88,18 +120,17 @@ export class Hub {
   }
 
   /** A page dials; `tell(kind, data)` is what it hears. Without a network, there is no connection. */
-  dial(device, tell) {
+  dial(device, tell, address) {
     const way = this.way(device);
     if (!way.isOpen || way.isApart) {
       tell('ended', {});
       return undefined;
     }
-    const line = this.#pod.line((replica) => replica.called());
     const socket = new Socket(way, tell);
-    socket.closed = () => line.closed(socket);
-    socket.hear = (bytes) => socket.travels(() => line.heard(socket, bytes));
     tell('opened', {});
-    line.opened(socket);
+    const handler = address === CLOUD_ADDRESS ? this.#cloud.accept(socket) : acceptSync(this.#personOf(device).pod, socket);
+    socket.closed = handler.closed;
+    socket.hear = (bytes) => socket.travels(() => handler.hear(bytes));
     return socket;
   }
 
@@ -132,11 +163,12 @@ export class Hub {
   async reset() {
     await this.#end();
     rmSync(this.#folder, { recursive: true, force: true });
-    this.#pod = await Pod.open(await openDisk(this.#folder));
+    await this.#start();
   }
 
-  #end() {
+  async #end() {
     for (const { sockets } of this.#ways.values()) for (const socket of [...sockets]) socket.close();
-    return this.#pod.close();
+    await this.#cloud.close();
+    for (const { pod } of this.#people.toReversed()) await pod.close();
   }
 }

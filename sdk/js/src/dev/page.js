@@ -18,9 +18,9 @@ class Socket {
     sockets.set(id, this);
   }
 
-  static dial() {
+  static dial(address) {
     const id = crypto.randomUUID();
-    hot.send('rhizome:dial', { socket: id, device });
+    hot.send('rhizome:dial', { socket: id, device, address });
     return new Socket(id);
   }
 
@@ -85,7 +85,8 @@ globalThis[Symbol.for('@rhizome/sdk/dev')] = {
   fileWorker: __FILE_WORKER__,
   /** Devices of an identity that was thrown away are others than those of the next one. */
   nameOf: (name) => `${name}@__IDENTITY__`,
-  dial: () => Socket.dial(),
+  reaches: (address) => ['dev:', '__CLOUD__'].includes(address),
+  dial: Socket.dial,
   opened(replica) {
     seat = replica;
     seat.watchStanding((standing) => hot.send('rhizome:stands', { device, standing }));
@@ -98,8 +99,8 @@ globalThis[Symbol.for('@rhizome/sdk/dev')] = {
   async admission() {
     const answer = await fetch('/__rhizome/admission', { method: 'POST', body: device });
     if (!answer.ok) throw new Error(`cannot enroll this device with the dev server: ${await answer.text()}`);
-    const { genesis, keys, records, device: other } = await answer.json();
-    return { genesis: toBytes(genesis), keys: toBytes(keys), records: records.map(toBytes), device: other };
+    const { genesis, keys, records, ...peers } = await answer.json();
+    return { genesis: toBytes(genesis), keys: toBytes(keys), records: records.map(toBytes), ...peers };
   },
 };
 

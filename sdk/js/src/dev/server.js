@@ -56,6 +56,8 @@ export class DevServer {
       if (error.id !== IN_USE) throw error;
       throw RhizomeError.precondition(`another dev server is using this project's devices: ${error.message}`, error.hint);
     });
+    this.#hub.friend = 'friend';
+    while (this.devices.includes(this.#hub.friend)) this.#hub.friend += '2';
     const { hot } = this.#server.environments.client;
     for (const [event, hear] of Object.entries(this.#heard)) hot.on(event, hear);
     this.#server.middlewares.use(TOOLS.slice(0, -1), (request, response) => this.#answer(request, response));
@@ -80,8 +82,8 @@ export class DevServer {
 
   /** What pages say. */
   #heard = {
-    'rhizome:dial': ({ socket, device }, client) => {
-      const opened = this.#hub.dial(device, teller(client, socket));
+    'rhizome:dial': ({ socket, device, address }, client) => {
+      const opened = this.#hub.dial(device, teller(client, socket), address);
       if (opened) this.#sockets.set(socket, { opened, client });
     },
     'rhizome:said': ({ socket, bytes }) => {
@@ -134,7 +136,7 @@ export class DevServer {
     for (const socket of this.#joined.splice(0)) this.#end(socket);
     const apart = [...this.#replicas].filter(([device]) => {
       const { isOpen, isApart } = this.#hub.way(device);
-      return isOpen && isApart;
+      return isOpen && isApart && device !== this.#hub.friend;
     });
     apart.forEach((one, at) => apart.slice(0, at).forEach((other) => this.#join(one, other)));
   }
@@ -200,7 +202,7 @@ export class DevServer {
       ];
     };
     const anew = { key: 'x', description: 'delete the data on all devices', action: () => this.#resetIfSure() };
-    return [...this.devices.flatMap(switches), anew];
+    return [...[...this.devices, this.#hub.friend].flatMap(switches), anew];
   }
 
   #url(device) {
@@ -211,7 +213,7 @@ export class DevServer {
 
   #print() {
     const { info } = this.#server.config.logger;
-    for (const device of this.devices) info(`  ➜  ${`${device}:`.padEnd(9)}${this.#url(device)}`);
+    for (const device of [...this.devices, this.#hub.friend]) info(`  ➜  ${`${device}:`.padEnd(9)}${this.#url(device)}`);
     info(`  ➜  devices: ${new URL(TOOLS, this.#url(this.devices[0]))}`);
     if (this.#server.resolvedUrls?.network.length > 0) this.#server.config.logger.warn(EXPOSED);
   }
@@ -232,14 +234,14 @@ export class DevServer {
 
   async #do(path, asked) {
     if (path === '/admission') {
-      const { genesis, keys, records, device } = await this.#hub.admit(asked);
-      return { genesis: toText(genesis), keys: toText(keys), records: records.map(toText), device };
+      const { genesis, keys, records, ...peers } = await this.#hub.admit(asked);
+      return { genesis: toText(genesis), keys: toText(keys), records: records.map(toText), ...peers };
     }
     if (path === '/ask') return (await this.#ask(...JSON.parse(asked))) ?? null;
     if (path === '/network') this.#change(...JSON.parse(asked));
     if (path === '/reset') await this.#reset();
-    const bare = this.#pageOf(BARE) ? [BARE] : [];
-    return [...this.devices, ...bare].map((name) => this.#told(name));
+    const opened = [BARE, this.#hub.friend].filter((name) => this.#pageOf(name));
+    return [...this.devices, ...opened].map((name) => this.#told(name));
   }
 
   /** What the page of tools shows of a device. */
@@ -252,6 +254,7 @@ export class DevServer {
       isOpen,
       isApart,
       latency,
+      isFriend: name === this.#hub.friend,
       isThere: sockets.size > 0,
       hasPage: Boolean(this.#pageOf(name)),
       standing: this.#standings.get(name),

@@ -1,5 +1,6 @@
 /**
  * Serves an app to several devices of one person, on `http://NAME.localhost`, with a network between them that can be cut.
+ * A cloud peer and a second person, `friend`, are there for trying spaces.
  * What is built has nothing of that: it keeps all its files on the device, opens without a network, and can be installed.
  */
 export function rhizome(options?: {

@@ -6,6 +6,7 @@ import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { RhizomeError } from '../error.js';
 import { offline, online } from '../offline/plugin.js';
+import { CLOUD_ADDRESS } from './cloud.js';
 import { DevServer } from './server.js';
 
 /** What a page is given before the app begins. */
@@ -37,10 +38,10 @@ export function rhizome({ devices, offline: opens = true } = {}) {
   return [oneReact, development(Array.isArray(devices) ? devices.map(asHost) : devices), built];
 }
 
-/** A package that is linked from a clone would bring the clone's own React along. */
+/** A package that is linked from a clone would bring the clone's own React and CodeMirror along. */
 const oneReact = {
   name: 'rhizome:react',
-  config: () => ({ resolve: { dedupe: ['react', 'react-dom'] } }),
+  config: () => ({ resolve: { dedupe: ['react', 'react-dom', '@codemirror/state', '@codemirror/view'] } }),
 };
 
 /** A page knows its device by the address, which browsers write in lower case. */
@@ -111,6 +112,7 @@ function development(devices) {
       if (!dev || id !== `\0${PAGE}`) return undefined;
       return readFileSync(new URL('page.js', import.meta.url), 'utf8')
         .replace('__IDENTITY__', dev.identity)
+        .replace('__CLOUD__', CLOUD_ADDRESS)
         .replace('__FILE_WORKER__', () => JSON.stringify(base + FILE_WORKER));
     },
     transformIndexHtml() {

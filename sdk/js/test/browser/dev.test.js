@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { emptyFolder, install, project } from './build.js';
+import { enter, invite, send, showsPhoto } from './chat-page.js';
 import { Browser, program } from './chromium.js';
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -22,9 +23,9 @@ const GUIDE = here('../../../../docs/guide/begin.md');
 const CONTROLS = /\x1b\[[\d;]*\w/g;
 
 /** `npm create @rhizome@latest todo`, with this repository's packages; what it says goes to `said`. */
-function create(t, said) {
+function create(t, said, ...options) {
   const cwd = emptyFolder(t);
-  const made = execFileSync(process.execPath, [CREATE, 'todo'], { cwd, encoding: 'utf8' });
+  const made = execFileSync(process.execPath, [CREATE, 'todo', ...options], { cwd, encoding: 'utf8' });
   said.push(`$ npm create @rhizome@latest todo\n${made}`);
   const folder = join(cwd, 'todo');
   install(folder);
@@ -192,6 +193,20 @@ test('two people on two devices type in one text, also over a late line and with
   await types(ana, 0, '!');
   await shows(ben, '!oat milk and bread');
   assert.ok(performance.now() - begunMs > 900, 'it came earlier than the line allows');
+});
+
+test("from an empty folder to two people who share through the dev server's cloud peer", { skip }, async (t) => {
+  const folder = create(t, [], '--template', 'chat');
+  const at = await serve(t, folder, []);
+  const { context } = await Browser.start(t, folder);
+  context.setDefaultTimeout(90_000);
+  const ana = await enter(await context.newPage(), at.laptop, 'Ana');
+  const ben = await enter(await context.newPage(), at.friend, 'Ben', await invite(ana));
+  await send(ana, 'Garden', 256);
+  await showsPhoto(ben, 256);
+  assert.equal(await ben.locator('article.own').count(), 0);
+  await send(ben, 'Lovely');
+  await ana.waitForSelector('article:has-text("Lovely")');
 });
 
 /** A switch stays as it was put, though an answer from before comes later. */

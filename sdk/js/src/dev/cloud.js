@@ -1,0 +1,159 @@
+// The dev server's cloud peer. It speaks a host's protocols and cannot decrypt what it stores.
+// `sdk/wasm/src/spaces/cloud.rs` has the protocol; this module stores replicas and routes to them.
+
+/**
+ * @typedef {{ send(bytes: Uint8Array): void, close(): void }} Socket
+ * @typedef {{ hear(bytes: Uint8Array): unknown, closed(): void }} Handler
+ */
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { openDisk } from '../disks/files.js';
+import { Pod } from '../pod.js';
+import { fromHex, toHex } from '../spaces/replica/hex.js';
+import { PresenceTable } from '../spaces/replica/presence-table.js';
+import { loadReplica } from '../wasm.js';
+
+/** It never resolves: pages send these connections through the dev server. */
+export const CLOUD_ADDRESS = 'ws://cloud.rhizome.invalid';
+
+export class Cloud {
+  #folder;
+  /** @type {Map<string, { pod: Pod, presence: PresenceTable }>} Identities and spaces, by id. */
+  #hosted = new Map();
+  #lastSocket = 0;
+  /** @type {Promise<unknown>} Requests run in turn, so that a retry cannot store a space twice. */
+  #turn = Promise.resolve();
+
+  /** @param {string} folder */
+  constructor(folder) {
+    this.#folder = folder;
+  }
+
+  async open() {
+    for (const id of existsSync(this.#folder) ? readdirSync(this.#folder) : []) {
+      const folder = join(this.#folder, id);
+      if (existsSync(join(folder, 'genesis'))) await this.#serve(id, await openDisk(folder));
+    }
+  }
+
+  /**
+   * Hosts the identity of an admin, and returns the replica that is its cloud peer.
+   * @param {Pod} admin
+   */
+  async host(admin) {
+    const id = admin.read('cloud.id');
+    let pod = this.#hosted.get(id)?.pod;
+    if (!pod) {
+      const { keys, ...log } = await admin.write('cloud.enroll', {});
+      pod = await this.#store({ id, ...log }, fromHex(keys));
+    }
+    admin.read('cloud.advertise', { device: pod.device, address: CLOUD_ADDRESS });
+    return pod;
+  }
+
+  /** @type {(socket: Socket) => Handler} */
+  accept(socket) {
+    /** @type {Handler | undefined} */
+    let handler;
+    return {
+      hear: async (bytes) => {
+        try {
+          handler ??= this.#route(socket, bytes);
+          await handler.hear(bytes);
+        } catch {
+          // Like a host, it drops a connection with a malformed packet or an unknown name.
+          socket.close();
+        }
+      },
+      closed: () => handler?.closed(),
+    };
+  }
+
+  async close() {
+    await this.#turn;
+    for (const id of this.#hosted.keys()) await this.#unload(id);
+  }
+
+  /** @type {(socket: Socket, first: Uint8Array) => Handler} */
+  #route(socket, first) {
+    const [any] = this.#hosted.values();
+    const labels = any.pod.read('cloud.dialledName', { packet: toHex(first) }).split('.');
+    const id = labels.at(-2);
+    const pod = this.#hosted.get(id)?.pod;
+    if (!pod) throw new Error(`${id} is not hosted`);
+    if (labels[0] !== 'space') return acceptSync(pod, socket);
+    const conversation = { socket: (this.#lastSocket += 1) };
+    return {
+      hear: (bytes) => this.#inTurn(async () => {
+        const result = await pod.write('cloud.receive', { ...conversation, packet: toHex(bytes) });
+        await this.#apply(pod, result).catch((error) => {
+          console.error("Rhizome: the dev server's cloud peer cannot store a space.", error);
+          throw error;
+        });
+        for (const packet of result.packets) socket.send(fromHex(packet));
+      }),
+      closed: () => void this.#inTurn(async () => pod.read('cloud.receive', conversation)),
+    };
+  }
+
+  /** @param {() => Promise<unknown>} run */
+  #inTurn(run) {
+    const result = this.#turn.then(run);
+    this.#turn = result.catch(() => {});
+    return result;
+  }
+
+  /**
+   * @typedef {{ id: string, genesis: string, records: string[] }} ControlLog
+   * @param {Pod} sponsor @param {{ host?: ControlLog, release?: string }} result
+   */
+  async #apply(sponsor, { host, release }) {
+    if (host && !this.#hosted.has(host.id)) {
+      await this.#store(host, (await sponsor.disk.identity()).keys);
+    }
+    if (release && this.#hosted.get(release)?.pod.device === sponsor.device) {
+      await this.#unload(release);
+      rmSync(join(this.#folder, release), { recursive: true });
+    }
+  }
+
+  /** @param {ControlLog} log @param {Uint8Array} keys */
+  async #store({ id, genesis, records }, keys) {
+    // An interrupted attempt may have left files.
+    rmSync(join(this.#folder, id), { recursive: true, force: true });
+    const disk = await openDisk(join(this.#folder, id));
+    const replica = (await loadReplica()).Replica.open(disk, fromHex(genesis), keys);
+    replica.admitted(records.map(fromHex));
+    replica.free();
+    await disk.keepIdentity(fromHex(genesis), keys);
+    return this.#serve(id, disk);
+  }
+
+  /** @param {string} id @param {Pod['disk']} disk */
+  async #serve(id, disk) {
+    const pod = await Pod.open(disk);
+    const presence = new PresenceTable(pod, true);
+    pod.onPresence = pod.onMembership = presence.update;
+    pod.read('cloud.advertise', { device: pod.device, address: CLOUD_ADDRESS });
+    this.#hosted.set(id, { pod, presence });
+    return pod;
+  }
+
+  /** @param {string} id */
+  async #unload(id) {
+    const hosted = this.#hosted.get(id);
+    this.#hosted.delete(id);
+    hosted?.presence.close();
+    await hosted?.pod.close();
+  }
+}
+
+/**
+ * Has a replica accept a sync session.
+ * @type {(pod: Pod, socket: Socket) => Handler}
+ */
+export function acceptSync(pod, socket) {
+  const line = pod.line((/** @type {{ called(): number }} */ replica) => replica.called());
+  line.opened(socket);
+  return { hear: (bytes) => line.heard(socket, bytes), closed: () => line.closed(socket) };
+}
