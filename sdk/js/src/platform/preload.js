@@ -3,7 +3,8 @@
 
 import { preloaded } from '../platform.js';
 import * as browser from './browser.js';
-// @ts-ignore -- Generated, and absent until the first build.
+// eslint-disable-next-line @typescript-eslint/ban-ts-comment -- Absent until the first build.
+// @ts-ignore
 import * as bindings from '../../wasm/rhizome_wasm.js';
 
 Object.assign(preloaded, { browser, bindings });
