@@ -153,7 +153,7 @@ test('history is forgotten for any tab that asks, and stays whole where there is
     await open();
     const text = () => btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(60_000))));
     for (let n = 0; n < 6; n += 1) await db.doc('notes/saved').set({ n, text: text() });
-    for (let n = 0; n < 8; n += 1) await db.doc(`pictures/${n}`).set({ text: text() });
+    for (let n = 0; n < 9; n += 1) await db.doc(`pictures/${n}`).set({ text: text() });
   });
   await page.evaluate(() => open().then(() => {}));
   assert.equal(await page.evaluate(forget), 'resource-exhausted');
@@ -165,7 +165,7 @@ test('history is forgotten for any tab that asks, and stays whole where there is
   const again = await browser.tab();
   await again.evaluate(() => open().then(() => {}));
   assert.deepEqual(await again.evaluate(look), [5, 0]);
-  assert.equal(await again.evaluate(() => db.collection('pictures').count()), 8);
+  assert.equal(await again.evaluate(() => db.collection('pictures').count()), 9);
 });
 
 test('a connection to the storage that the browser dropped is made again', { skip }, async (t) => {
