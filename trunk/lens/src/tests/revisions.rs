@@ -36,7 +36,7 @@ fn a_changed_field_keeps_its_values_and_accepts_new_ones() {
         [{ "x": "int" }, { "x": "text" }, 12, "twelve"],
         [{ "x": "array" }, { "x": "any" }, [1, 2], true],
         [array("int"), array("number"), [1], [1.5]],
-        [{ "x": "map!" }, { "x.a": "int", "x.b": "map" }, { "a": 1 }, { "a": 2 }],
+        [{ "x": "map!" }, { "x.a": "int", "x.b": "map" }, { "a": 1 }, { "a": 2, "b": {} }],
         [{ "x.a": "int!", "x.b": "map" }, { "x": "map" }, { "a": 1 }, { "a": 2, "z": 3 }],
     ]);
     for case in cases.as_array().unwrap() {
