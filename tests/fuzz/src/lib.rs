@@ -24,6 +24,7 @@ pub mod seeds;
 pub mod session;
 pub mod sharing;
 pub mod snapshot;
+pub mod social;
 
 #[cfg(test)]
 mod tests;

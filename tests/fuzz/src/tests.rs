@@ -21,6 +21,7 @@ const TARGETS: &[(&str, Run)] = &[
     ("document", document::run),
     ("link", link::run),
     ("dav", crate::dav::run),
+    ("social", crate::social::run),
     ("search", crate::search::run),
 ];
 
@@ -85,6 +86,11 @@ const STORED: &[(&str, &str, u32)] = &[
     ("dav", "tests/fuzz/corpus/dav/addressbook-query", 3),
     ("dav", "tests/fuzz/corpus/dav/proppatch", 2),
     ("dav", "tests/fuzz/corpus/dav/sync", 2),
+    ("social", "tests/fuzz/corpus/social/rfc9421", 1),
+    ("social", "tests/fuzz/corpus/social/cavage", 1),
+    ("social", "tests/fuzz/corpus/social/actor", 2),
+    ("social", "tests/fuzz/corpus/social/posts", 6),
+    ("social", "tests/fuzz/corpus/social/follows", 6),
     ("search", "tests/fuzz/corpus/search/syntax", 2),
     ("link", "root/identity/fixtures/link-02-hello.v2.cbor", 6),
     ("link", "root/identity/fixtures/link-06-confirm.v2.cbor", 6),

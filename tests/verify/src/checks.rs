@@ -43,6 +43,7 @@ const IT_THREADS: &str = "3";
 
 const SDK: Tool = Packages(js::FOLDER);
 const CONSOLE: Tool = Packages("trunk/console");
+const SOCIAL: Tool = Packages("trunk/social");
 const GATEWAY: Tool = Packages("trunk/gateway");
 const FIREBASE: Tool = Packages(firestore::FOLDER);
 
@@ -130,7 +131,7 @@ pub const CHECKS: &[Check] = &[
         name: "hosting",
         about: "hosts, sites and pins with real servers and clients",
         daily: true,
-        needs: &[WasmTarget, Node, SDK, CONSOLE, GATEWAY, Chromium],
+        needs: &[WasmTarget, Node, SDK, CONSOLE, GATEWAY, SOCIAL, Chromium],
         run: js::hosting,
     },
     Check {

@@ -27,6 +27,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("ipfs", &["root/ipfs"]),
     ("search", &[]),
     ("dav", &[]),
+    ("social", &["trunk/posting"]),
 ];
 
 /// How often each target runs with everything checked, unless [`RUNS_VARIABLE`] says otherwise.

@@ -19,15 +19,18 @@ const CONDA: [(&str, &str, &str); 5] = [
     ("rclone", "rclone>=1.70", "rclone"),
 ];
 
-/// The executable, its PyPI requirement, and whether only nightly tests use it.
-const PYPI: [(&str, &str, bool); 3] = [
+/// The executable, its PyPI requirements, and whether only nightly tests use it.
+const PYPI: [(&str, &str, bool); 4] = [
     ("vdirsyncer", "vdirsyncer~=0.21.0", false),
     ("radicale", "radicale~=3.9.0", true),
     ("caldav-server-tester", "caldav-server-tester~=1.7.0", true),
+    ("toot", "toot==0.52.1 Mastodon.py==2.4.0 fediverse-pasture-inputs==0.3.0", true),
 ];
 
 /// The executable and its Debian package. `.ci/run` installs these.
-const DEBIAN: [(&str, &str); 12] = [
+const DEBIAN: [(&str, &str); 13] = [
+    // For its library, which snac needs.
+    ("curl", "curl"),
     ("dnsmasq", "dnsmasq-base"),
     ("fusermount3", "fuse3"),
     ("ip", "iproute2"),
@@ -83,6 +86,13 @@ pub fn prepare(checks: &[&Check], root: &Path, is_nightly: bool) {
             println!("{output}Tests that need {name} are skipped.");
         }
     }
+    if is_missing("snac") {
+        println!("Installing snac");
+        let arguments = ["-c", include_str!("unpack-snac.sh"), &folder(root).display().to_string()];
+        if let Outcome::Failed { output } = Step::program("sh").with(&arguments).run(root, false) {
+            println!("{output}Tests that need snac are skipped.");
+        }
+    }
     let missing = DEBIAN.into_iter().filter(|(name, _)| is_missing(name));
     let packages: Vec<&str> = missing.map(|(_, package)| package).collect();
     if !packages.is_empty() {
@@ -118,7 +128,9 @@ fn install_from_pypi(name: &str, requirement: &str, root: &Path) -> Outcome {
     let prefix = format!("{link}.env");
     let steps = [
         Step::program("python3").with(&["-m", "venv", &prefix]),
-        Step::program(format!("{prefix}/bin/pip")).with(&["install", "--quiet", requirement]),
+        Step::program(format!("{prefix}/bin/pip"))
+            .with(&["install", "--quiet"])
+            .with(&requirement.split(' ').collect::<Vec<_>>()),
         Step::program("ln").with(&["-sf", &format!("{prefix}/bin/{name}"), &link]),
     ];
     all(&steps, root, false)

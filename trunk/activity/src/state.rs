@@ -35,7 +35,8 @@ pub struct State {
     replies: BTreeMap<String, BTreeSet<u64>>,
     counts: BTreeMap<Kind, usize>,
     follow_requests: usize,
-    entry_bytes: u64,
+    /// The sum of [`Item::bytes`].
+    pub entry_bytes: u64,
     media_bytes: u64,
     last_id: u64,
 }

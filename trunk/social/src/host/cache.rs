@@ -41,12 +41,7 @@ pub(super) fn get(node: &Node, id: &str) -> Arc<Loaded> {
     if let Some(loaded) = all.get(id) {
         return Arc::clone(loaded);
     }
-    let (mut total, mut evicted) = (0, Vec::new());
-    for (id, loaded) in all.iter().filter(|(_, loaded)| Arc::strong_count(loaded) == 1) {
-        evicted.extend((total > IDLE_BYTES_MAX).then(|| id.clone()));
-        total += loaded.log.bytes() + OVERHEAD_BYTES;
-    }
-    evicted.iter().for_each(|id| drop(all.pop(id)));
+    evict(&mut all);
     let loaded = Arc::new(Loaded { log: detached(node, id), key: OnceLock::new() });
     all.put(id.to_owned(), Arc::clone(&loaded));
     loaded
@@ -54,4 +49,18 @@ pub(super) fn get(node: &Node, id: &str) -> Arc<Loaded> {
 
 pub(super) fn forget(node: &Node, id: &str) {
     lock(&node.state::<Cache>().0).pop(id);
+}
+
+/// Evicts accounts that have grown since the last one was loaded.
+pub(super) fn trim(node: &Node) {
+    evict(&mut lock(&node.state::<Cache>().0));
+}
+
+fn evict(all: &mut LruCache<String, Arc<Loaded>>) {
+    let (mut total, mut evicted) = (0, Vec::new());
+    for (id, loaded) in all.iter().filter(|(_, loaded)| Arc::strong_count(loaded) == 1) {
+        evicted.extend((total > IDLE_BYTES_MAX).then(|| id.clone()));
+        total += loaded.log.bytes() + OVERHEAD_BYTES;
+    }
+    evicted.iter().for_each(|id| drop(all.pop(id)));
 }

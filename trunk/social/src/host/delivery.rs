@@ -93,6 +93,7 @@ fn start_steps(node: &Node) -> Result<Vec<Result<Step, ApiError>>, ApiError> {
     if node.domains().is_empty() || directory::recent(node)?.accounts.is_empty() {
         return Ok(Vec::new());
     }
+    cache::trim(node);
     // Marks first: an account is listed before it is marked.
     let (ids, all) = (marked(node)?, directory::latest(node)?);
     let listing =

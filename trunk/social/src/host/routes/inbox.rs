@@ -18,6 +18,10 @@ use std::time::Duration;
 
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The stored size at which an account takes nothing more from strangers, until its feed expires.
+/// The feed and reactions do not count towards the quota, or strangers could fill it.
+const UNCHARGED_BYTES_MAX: u64 = 64 << 20;
+
 pub(super) async fn receive(
     extract::State(node): extract::State<Node>,
     Path((name, rest)): Path<(String, String)>,
@@ -64,6 +68,10 @@ async fn read(body: Body) -> Result<Bytes, Refusal> {
 }
 
 async fn handle(account: &Account, sender: &Actor, activity: &Activity<'_>) -> Result<(), Refusal> {
+    let can_grow = matches!(activity.body, parse::Body::Post { .. } | parse::Body::Do(..));
+    if can_grow && is_closed_to(account, sender) {
+        return Err(excess());
+    }
     match &activity.body {
         parse::Body::Post { object, is_new } => {
             let Some((author, post)) = authentic(account, sender, object).await? else {
@@ -81,6 +89,12 @@ async fn handle(account: &Account, sender: &Actor, activity: &Activity<'_>) -> R
             commit(account, &|state, now_ms| inbox::plan(state, sender, activity, now_ms))
         }
     }
+}
+
+fn is_closed_to(account: &Account, sender: &Actor) -> bool {
+    let (bytes, state) = (account.loaded.log.bytes() as u64, account.loaded.log.cached());
+    // An entry is in the snapshot, its indexes and possibly a page.
+    bytes > UNCHARGED_BYTES_MAX + 3 * state.entry_bytes && state.follow(&sender.id).is_none()
 }
 
 /// The embedded post if its author signed it, and otherwise the post at its id.
@@ -131,7 +145,7 @@ fn within_quota(
     if let Some((index, bytes, is_optional)) = added {
         match account.check_growth(state, bytes) {
             Err(error) if is_optional && error.id == Problem::QUOTA.id => {
-                drop(changes.remove(index))
+                changes.remove(index);
             }
             checked => checked?,
         }

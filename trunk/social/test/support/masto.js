@@ -1,0 +1,3 @@
+// Lets the tests of other crates import the client from this crate's packages.
+
+export * from 'masto';
