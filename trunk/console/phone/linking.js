@@ -11,11 +11,16 @@ import { scan } from './scanner.js';
 /** @param {string} text */
 const isWebLink = (text) => /#link=.*&at=wss:/.test(text);
 
+export const defaultDeviceName = () => /iPhone|iPad|Android/.exec(navigator.userAgent)?.[0] ?? 'Phone';
+
+/** A cloud peer serves the app at this path. A static site is not the cloud peer. */
+export const defaultServer = () => (location.pathname === '/app/' ? location.host : '');
+
 /** @param {Child} [caution] Shown before the user confirms. */
 export async function scanCode(caution) {
   const modal = dialog('Scan the code');
   const video = h('video.viewfinder', { playsinline: true, 'aria-hidden': 'true' });
-  const hint = h('div', { role: 'status' }, 'On your computer, open Devices and choose “Link a device”.');
+  const hint = h('div', { role: 'status' }, 'On your other device, choose “Link a device”.');
   /** @param {string} [link] */
   const next = (link) => {
     modal.close();
@@ -39,10 +44,9 @@ export async function scanCode(caution) {
 /** @type {(link?: string, caution?: Child) => void} */
 export function enterCode(link, caution) {
   const modal = dialog('Link this device');
-  const name = input({ value: /iPhone|iPad|Android/.exec(navigator.userAgent)?.[0] ?? 'Phone', maxlength: 64 });
+  const name = input({ value: defaultDeviceName(), maxlength: 64 });
   const code = input({ value: link });
-  // A cloud peer serves the app at this path. A static site is not the cloud peer.
-  const server = input({ value: location.pathname === '/app/' && location.host, inputmode: 'url', required: false });
+  const server = input({ value: defaultServer(), inputmode: 'url', required: false });
   const typed = h('div.stack', { hidden: Boolean(link) }, field('Linking code', code), field('Cloud peer', server));
   const fields = h('div.stack', caution, typed, field('Device name', name));
   const rescan = () => {
@@ -52,21 +56,21 @@ export function enterCode(link, caution) {
   const extra = button('Scan a code', rescan, { kind: 'quiet', icon: 'scan' });
   const element = form({ submit: 'Link', extra }, fields, async (report) => {
     if (!isWebLink(code.value) && !server.value.trim()) {
-      throw new Error('Enter the cloud peer that your computer shows below the code.');
+      throw new Error('Enter the cloud peer that your other device shows below the code.');
     }
     /** @param {boolean} hidden */
     const hideControls = (hidden) => {
       for (const part of [fields, element.lastElementChild]) part?.toggleAttribute('hidden', hidden);
     };
     hideControls(true);
-    report(progress('Looking for your computer…'));
+    report(progress('Looking for your other device…'));
     try {
       await Replica.link({
         code: code.value.trim(),
         as: name.value.trim(),
         address: isWebLink(code.value) ? undefined : `wss://${server.value.trim().replace(/^\w+:\/\//, '')}`,
         signal: modal.signal,
-        showDigits: (digits) => report([h('p', 'Type these digits on your computer:'), h('output.digits', digits)]),
+        showDigits: (digits) => report([h('p', 'Type these digits on your other device:'), h('output.digits', digits)]),
         onApproved: (identity) => report(progress(`Linked to ${identity}. Copying your data…`)),
       });
     } catch (error) {

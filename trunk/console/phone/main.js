@@ -8,6 +8,7 @@ import { errorNotice, splash } from '../app/ui/blocks.js';
 import { button } from '../app/ui/controls.js';
 import { toast } from '../app/ui/dialog.js';
 import { fill } from '../app/ui/dom.js';
+import { hasSignupLink, showSignUp } from './account/start.tsx';
 import { replicaBackend } from './backend.js';
 import { cacheApp } from './install.js';
 import { hasInvite, showJoin } from './join.tsx';
@@ -19,7 +20,7 @@ const root = document.getElementById('app') ?? document.body;
 const hasLink = () => location.hash.startsWith('#link=');
 
 // A link that is opened in this tab differs only in its fragment, which loads no page.
-addEventListener('hashchange', () => (hasLink() || hasInvite()) && location.reload());
+addEventListener('hashchange', () => (hasLink() || hasInvite() || hasSignupLink()) && location.reload());
 
 start().catch((error) => {
   const retry = button('Try again', () => location.reload());
@@ -36,11 +37,17 @@ async function start() {
   cacheApp();
   const replica = await Replica.openLinked();
   if (hasInvite()) return showJoin({ link: location.href, replica });
+  const isSignup = hasSignupLink();
+  if (isSignup && (!replica || (await replica.maySignUp()))) {
+    return showSignUp({ link: location.href, replica });
+  }
+  if (isSignup) history.replaceState(null, '', '#/');
   if (!replica) return fill(root, welcome(link));
   const backend = await replicaBackend(replica);
   const monitor = new Monitor(backend, await backend.call('status', {}));
-  startShell(root, backend, monitor, layoutFor(replica));
+  startShell(root, backend, monitor, layoutFor(replica, monitor.status));
   backend.offline?.follow(monitor);
   // Any site can open a link, and linking would copy this device's documents to its identity.
   if (link) toast('Code ignored: this device is already set up');
+  if (isSignup) toast('This device is already set up');
 }

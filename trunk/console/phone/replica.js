@@ -1,14 +1,18 @@
 // The app's replica, which all its tabs share. This is the only module that uses the SDK.
 
 /** @import { Invitation, Status as SyncState } from '../../../sdk/js/src/index.js' */
+/** @import { Account, SignInOptions } from '../../../sdk/js/src/account/index.js' */
+import { accountOf, loadAccount } from '../../../sdk/js/src/account/lazy.js';
 import { downloadAttachment, uploadAttachment } from '../../../sdk/js/src/attachments.js';
 import { RhizomeError } from '../../../sdk/js/src/error.js';
+import { OpenPod } from '../../../sdk/js/src/open-pod.js';
 import { erase, openSeat } from '../../../sdk/js/src/platform/browser.js';
 import { TAGS, decode, encode } from '../../../sdk/js/src/values.js';
 import { init } from '../../../sdk/js/src/wasm.js';
 import { PodError } from '../app/model/error.js';
 import { parseExact } from '../app/model/values.js';
 import { eraseDrafts } from '../app/notes/editing/drafts.ts';
+import { rethrowPlain } from './account/errors.ts';
 
 export { requestPersistentStorage } from '../../../sdk/js/src/platform/persistence.js';
 
@@ -20,9 +24,14 @@ const CHECKPOINT_STALLED_POLLS_MAX = 20;
 /** The key in `localStorage` of the identity's name, which the replica does not store. */
 const IDENTITY_NAME = 'rhizome-identity-name';
 
-/** @param {Invitation} [invitation] */
+/** The key of the link with which an interrupted sign-up can be repeated. */
+const SIGNUP_LINK = 'rhizome-signup-link';
+
+const loadModule = () => init(new URL('rhizome_wasm_bg.wasm', document.baseURI));
+
+/** @param {Invitation | { enroll: () => Promise<object> }} [invitation] */
 async function open(invitation) {
-  await init(new URL('rhizome_wasm_bg.wasm', document.baseURI));
+  await loadModule();
   return openSeat(POD, invitation);
 }
 
@@ -71,6 +80,51 @@ export class Replica {
     }
   }
 
+  /** @param {string} link @param {string} name @param {Replica} [existing] */
+  static async signUp(link, name, existing) {
+    const replica = existing ?? new Replica(await open());
+    replica.identityName = name;
+    localStorage.setItem(SIGNUP_LINK, link);
+    try {
+      await replica.account.signUp(link);
+    } finally {
+      if (!existing) await replica.#seat.close();
+    }
+  }
+
+  /** @param {SignInOptions} options @param {string} name */
+  static async signIn(options, name) {
+    await loadModule();
+    const signingIn = (await loadAccount()).signIn(options, async (invitation) => {
+      const pod = new OpenPod(await open(invitation));
+      localStorage.setItem(IDENTITY_NAME, name);
+      return pod;
+    });
+    await (await signingIn.catch(rethrowPlain)).close();
+  }
+
+  /** @returns {Account} */
+  get account() {
+    const methods = Object.entries(accountOf(new OpenPod(this.#seat))).map(([name, method]) => [
+      name,
+      (/** @type {unknown[]} */ ...values) => method(...values).catch(rethrowPlain),
+    ]);
+    return Object.fromEntries(methods);
+  }
+
+  async maySignUp() {
+    const { hosted, kit } = await this.account.status();
+    return !hosted && kit === 'unconfirmed';
+  }
+
+  get signupLink() {
+    return localStorage.getItem(SIGNUP_LINK) ?? undefined;
+  }
+
+  async forgetHistory() {
+    await (await loadAccount()).forgetHistory(new OpenPod(this.#seat)).catch(rethrowPlain);
+  }
+
   /** A host offers its checkpoint on the first connection, and a short history can overtake it. */
   async #awaitCheckpoint() {
     for (let [stalled, before] = [0, 0]; stalled < CHECKPOINT_STALLED_POLLS_MAX; ) {
@@ -83,6 +137,10 @@ export class Replica {
 
   get identityName() {
     return localStorage.getItem(IDENTITY_NAME) ?? 'Rhizome';
+  }
+
+  set identityName(name) {
+    localStorage.setItem(IDENTITY_NAME, name);
   }
 
   /**
@@ -154,6 +212,7 @@ export class Replica {
       throw error;
     }
     localStorage.removeItem(IDENTITY_NAME);
+    localStorage.removeItem(SIGNUP_LINK);
     eraseDrafts();
   }
 }

@@ -1,6 +1,7 @@
 // The replica's state, as the part of a pod's status that the shared screens read.
 
 /** @import { Status as SyncState } from '../../../sdk/js/src/index.js' */
+/** @import { AccountStatus } from '../../../sdk/js/src/account/index.js' */
 /** @import { Assessment } from '../app/model/safety.js' */
 /** @import { Api, Backend, Status } from '../app/types.js' */
 /** @import { Replica } from './replica.js' */
@@ -14,7 +15,11 @@ import { covers } from '../app/share/places.ts';
  * @typedef {{ id: string, name: string, state: string, reason?: string, changes?: number,
  *   attachments?: number, revision?: string, sync?: SyncState }} Held
  */
-/** @typedef {SyncState & { unsentFiles: number, spaces: Held[] }} Sync */
+/**
+ * `own` is false if the identity was created on a computer, which then manages it.
+ * @typedef {AccountStatus & { own: boolean }} AccountState
+ */
+/** @typedef {SyncState & { unsentFiles: number, spaces: Held[], account: AccountState }} Sync */
 
 /** @param {Status} status */
 export const syncOf = (status) => /** @type {Status & { sync: Sync }} */ (status).sync;
@@ -25,13 +30,25 @@ export const syncOf = (status) => /** @type {Status & { sync: Sync }} */ (status
  */
 export const isGuest = (status) => !syncOf(status).removed && status.devices.every((it) => it.this);
 
+/**
+ * The step that is missing before the account can be recovered, if any.
+ * @param {Status} status
+ */
+export function missingStep(status) {
+  const { hosted, kit } = syncOf(status).account;
+  if (isGuest(status) || kit !== 'unconfirmed') return undefined;
+  return hosted ? 'Save your recovery words' : 'Finish creating your account';
+}
+
 /** @param {Replica} replica */
 export function statusReader(replica) {
   const countConflicts = conflictCounter();
   const countQuarantined = quarantineCounter();
   /** @param {Backend} backend */
   return async (backend) => {
-    const { identity, devices, events, applied, quarantined, unsent, bytes } = await replica.ask('replica.overview');
+    const { identity, devices, events, applied, quarantined, unsent, bytes, recoverable } =
+      await replica.ask('replica.overview');
+    const account = await replica.account.status();
     /** @type {Held[]} */
     const spaces = await replica.ask('space.holdings');
     const sync = { ...(await replica.status()), unsentFiles: await replica.ask('attachment.pending'), spaces };
@@ -49,7 +66,7 @@ export function statusReader(replica) {
     return {
       identity: { id: identity, name: replica.identityName },
       // A guest never chose a device name.
-      devices: devices.length === 1 && !sync.removed ? [{ ...devices[0], name: 'Guest' }] : devices,
+      devices: devices.length === 1 && !sync.removed ? [{ ...devices[0], name: 'Guest' }] : devices.map(named),
       conflicts,
       quarantine: { waiting: await countQuarantined(backend, `${events} ${applied} ${quarantined}`) },
       holdings: spaces.map(holding),
@@ -57,10 +74,16 @@ export function statusReader(replica) {
       order: { applied: { i: applied } },
       durability: { local_only: unsent },
       config: { console_url: new URL('./', location.href).href },
-      sync,
+      sync: { ...sync, account: { ...account, own: recoverable || account.kit === 'unconfirmed' } },
     };
   };
 }
+
+/**
+ * The SDK gives the device that creates an identity a fixed name.
+ * @param {{ name: string }} device
+ */
+const named = (device) => (device.name === 'JavaScript' ? { ...device, name: 'First device' } : device);
 
 function conflictCounter() {
   /** @type {Map<string, { counted?: string, previous?: string, conflicts: number }>} */
@@ -148,6 +171,9 @@ export function assess(status) {
   const alarm = sync.spaces.map(spaceAlarm).find(Boolean);
   if (alarm) return state('bad', 'Needs attention', alarm);
   if (isGuest(status)) return assessGuest(status);
+  if (missingStep(status)) {
+    return state('warn', 'Not recoverable yet', 'If you lose this device, you lose your data.');
+  }
   const saved = unsent ? `${unsent} saved only here so far.` : 'You can keep working.';
   if (!status.devices.some((device) => device.connected)) {
     return state('warn', sync.connecting ? 'Connecting' : 'Working offline', saved);

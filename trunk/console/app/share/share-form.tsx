@@ -55,7 +55,7 @@ export function ShareForm({ title, spaces, items, send, onSent, close, children 
     toast(`Shared with ${space.name}`);
   };
   if (invite) return <InviteResult invite={invite} close={close} />;
-  if (!canCreate && !space) return <p>To share, first link a computer under Settings.</p>;
+  if (!canCreate && !space) return <p>To share, first create an account under More.</p>;
   return (
     <Form submit="Share" onSubmit={share} onCancel={close}>
       <Field label="Share with">

@@ -16,7 +16,7 @@ import { live } from '../../app/ui/live.js';
 import { isCached } from '../install.js';
 import { scanCode } from '../linking.js';
 import { requestPersistentStorage } from '../replica.js';
-import { isGuest, syncOf, unsentText } from '../status.js';
+import { isGuest, missingStep, syncOf, unsentText } from '../status.js';
 
 /** @type {(context: Context, replica: Replica) => Node} */
 export function settings(context, replica) {
@@ -27,7 +27,9 @@ export function settings(context, replica) {
   });
   return page(
     'Settings',
-    'Manage devices, imports and backups on your computer.',
+    syncOf(context.monitor.status).account.own
+      ? 'Imports and backups need a linked computer.'
+      : 'Manage devices, imports and backups on your computer.',
     card('This device', live(context, load, storageRows, 'status')),
     isGuest(context.monitor.status) && guestCard(),
     mount(context, createElement(OfflineCard, {})),
@@ -64,15 +66,20 @@ async function protect() {
 async function confirmErase({ backend, monitor }, replica) {
   await monitor.refresh();
   const unsent = unsentText(monitor.status);
+  const { own } = syncOf(monitor.status).account;
+  const wayBack = missingStep(monitor.status)
+    ? notice('bad', 'You have not saved your recovery words, so you lose your account and its data.')
+    : notice('warn', 'To sign in again, you need your recovery words or a passkey.');
   const text = [
     h('p', 'This deletes the keys and documents in this browser. Your other devices keep theirs.'),
+    own && wayBack,
     unsent && notice('warn', `You will lose ${unsent} saved only here.`),
     syncOf(monitor.status).spaces.map(
       ({ name, sync }) => !sync && notice('warn', `Space ${name} could not be checked for unsent changes.`),
     ),
     syncOf(monitor.status).removed
       ? notice('warn', 'Changes that did not sync before this device was removed will be lost.')
-      : h('p', 'Afterwards, remove this device under Devices on your computer.'),
+      : h('p', `Afterwards, remove this device under ${own ? 'Account' : 'Devices on your computer'}.`),
   ];
   const guestText = `You have no other device, so you lose your private items and unsent changes.
     You need a new invite to see shared items again.`;

@@ -11,7 +11,10 @@ import { withStatus } from '../../app/ui/live.js';
 import { href } from '../../app/ui/route.js';
 import { installRow } from '../install.js';
 import { scanCode } from '../linking.js';
-import { assess, spaceWarning, syncOf } from '../status.js';
+import { assess, missingStep, spaceWarning, syncOf } from '../status.js';
+
+/** The name that a device gets for its identity when a browser links it. */
+const UNNAMED = 'account';
 
 /** @param {Context} context */
 export const attention = (context) => withStatus(context, attentionCard);
@@ -32,8 +35,13 @@ export const statusScreen = (context) =>
 function attentionCard(status) {
   const { removed, overruled, spaces } = syncOf(status);
   const relink = () =>
-    void scanCode(notice('warn', 'Use only a code from your own computer: the documents here are copied to it.'));
+    void scanCode(notice('warn', 'Use only a code from your own device: the documents here are copied to it.'));
+  const step = missingStep(status);
   const items = [
+    step && row('key', step, 'This takes two minutes.', linkButton('Continue', href('devices'))),
+    status.identity?.name === UNNAMED &&
+      syncOf(status).account.own &&
+      row('person', 'Set your name', 'People you share with see it.', linkButton('Open', href('devices'))),
     removed || overruled
       ? row('devices', 'This device is not linked', 'It keeps its data until you erase it in Settings.', button('Link again', relink))
       : installRow(),

@@ -4,6 +4,7 @@ import { trustNotice } from '../../app/flows/link.js';
 import { splash } from '../../app/ui/blocks.js';
 import { button } from '../../app/ui/controls.js';
 import { h } from '../../app/ui/dom.js';
+import { showSignIn, showSignUp } from '../account/start.tsx';
 import { installRow, mustInstallFirst } from '../install.js';
 import { showJoin } from '../join.tsx';
 import { enterCode, scanCode } from '../linking.js';
@@ -13,11 +14,17 @@ export function welcome(link) {
   const kind = mustInstallFirst() ? 'secondary' : 'primary';
   const actions = link
     ? [button('Link this device', () => enterCode(link), { kind }), button('Scan another code', () => void scanCode())]
-    : [button('Scan the code', () => void scanCode(), { kind, icon: 'scan' }), button('Type the code', () => enterCode())];
-  if (!link) actions.push(button('I have an invite link', () => showJoin(), { kind: 'quiet' }));
+    : [
+        button('Create an account', () => showSignUp(), { kind }),
+        button('Sign in', () => showSignIn()),
+        h('p.muted', 'Or link to a device that already has your data:'),
+        button('Scan the code', () => void scanCode(), { icon: 'scan' }),
+        button('Type the code', () => enterCode()),
+        button('I have an invite link', () => showJoin(), { kind: 'quiet' }),
+      ];
   return splash(
     'Welcome to Rhizome',
-    'Link this device to your computer and take your data with you, even offline.',
+    'Your notes, files and contacts: private, and with you even offline.',
     h('div.setup.stack', mustInstallFirst() && h('div.card', installRow()), trustNotice(location.host), actions),
   );
 }
