@@ -117,7 +117,8 @@ test('removing a lost voter ends the wait after a restore', async (t) => {
 });
 
 test('a backup is complete and private, and a restore neither overwrites nor accepts damage', async (t) => {
-  const [host, backups] = [await startHost(t), await folderWith('backups')];
+  const host = await startHost(t, { advertise: ['wss://pods.test'] });
+  const [backups, link] = [await folderWith('backups'), await host.run('admin', 'signup', 'create')];
   await mkdir(join(host.dir, 'feature'));
   await writeFile(join(host.dir, 'feature/state'), 'kept');
   const invitations = await host.run('admin', 'invite', 'list');
@@ -132,6 +133,7 @@ test('a backup is complete and private, and a restore neither overwrites nor acc
   await replaceFromBackup(host, path);
   assert.equal(await readFile(join(host.dir, 'feature/state'), 'utf8'), 'kept');
   assert.deepEqual(await host.run('admin', 'invite', 'list'), invitations);
+  assert.deepEqual((await host.run('admin', 'signup', 'list')).links, [link]);
   assert.equal((await host.run('admin', 'audit')).entries[0].action, 'admin.backup.restore');
 
   const target = Object.assign(new Pod(), { dir: await folderWith('target') });

@@ -111,6 +111,18 @@ test('the admin pages', { skip }, async (t) => {
     assert.doesNotMatch(JSON.stringify(entries), RegExp(`${code}|rhizome-peer:|\\.list`));
   });
 
+  await t.test('create and revoke a sign-up link', async () => {
+    await tab.click('Sign-up links');
+    await submit({ Label: MARKUP, Quota: 'none' }, 'Create link', 'needs a quota');
+    await submit({ Quota: '5MiB', Accounts: '100001' }, 'Create link', 'must be 1 to 100000');
+    await submit({ Accounts: '7' }, 'Create link', '7 of 7 left');
+    const { links: [link] } = await host.run('admin', 'signup', 'list');
+    assert.deepEqual([link.label, link.quota_bytes, link.per_address], [MARKUP, 5 << 20, 5]);
+    await tab.sees(link.url);
+    await submit({}, 'Revoke', 'No sign-up links');
+    await submit({ Label: 'Chat' }, 'Create link', 'Created the link');
+  });
+
   await t.test('every page is accessible on a phone, over HTTPS on its own origin', async () => {
     await host.run('admin', 'invite', 'create', '--for', 'Chess club', '--count', '20');
     // The accessibility checker needs JavaScript.
