@@ -16,9 +16,9 @@ test('an account needs only a phone', { skip: skip || skipHttps }, async (t) => 
   const { url } = await host.run('admin', 'signup', 'create', '--count', '1');
   const browser = await launchFor(t, host);
   const open = () => newPhone(t, browser, { 'pods.test': host.port });
-  const steps = [signUp, saveWords, addPasskey, linkAndRemove, signInByPasskey];
+  const steps = [signUp, saveWords, addPasskey, ...(LONG ? [linkAndRemove] : []), signInByPasskey];
   const more = LONG ? [signInAgainByWords, manage, createSpace] : [];
-  await runSteps(t, [...steps, ...more], { host, url, phone: await open(), tablet: await open() });
+  await runSteps(t, [...steps, ...more], { host, url, phone: await open(), tablet: LONG && (await open()) });
 });
 
 async function signUp({ url, phone }) {
@@ -62,6 +62,8 @@ async function addPasskey({ phone }) {
   });
   await phone.click('Add a passkey', 'Add');
   await phone.control('Remove Ana').waitFor();
+  // The phone is erased later, so the host must have everything.
+  await phone.sees('All changes confirmed');
 }
 
 async function linkAndRemove({ url, phone, tablet }) {

@@ -66,13 +66,15 @@ async function protect() {
 async function confirmErase({ backend, monitor }, replica) {
   await monitor.refresh();
   const unsent = unsentText(monitor.status);
-  const { own } = syncOf(monitor.status).account;
+  const { account: { own }, connected } = syncOf(monitor.status);
+  const unchecked = 'Your server cannot be reached, so this device may have the only copy.';
   const wayBack = missingStep(monitor.status)
     ? notice('bad', 'You have not saved your recovery words, so you lose your account and its data.')
     : notice('warn', 'To sign in again, you need your recovery words or a passkey.');
   const text = [
     h('p', 'This deletes the keys and documents in this browser. Your other devices keep theirs.'),
     own && wayBack,
+    own && !connected && notice('bad', unchecked),
     unsent && notice('warn', `You will lose ${unsent} saved only here.`),
     syncOf(monitor.status).spaces.map(
       ({ name, sync }) => !sync && notice('warn', `Space ${name} could not be checked for unsent changes.`),
