@@ -42,9 +42,9 @@ async function closeWhenIdle(pod, storage, force) {
   for (let attempt = 1; ; attempt += 1) {
     const isShared = await storage?.isShared?.();
     const finished = pod._finished;
-    if (!force) await checkSynced(pod);
+    const isSafe = force || (await checkSynced(pod, attempt === ATTEMPTS));
     // Any other request that overlapped the checks may have written something.
-    if (!isShared && (force || pod._started === finished + CHECKS.length)) break;
+    if (isSafe && !isShared && (force || pod._started === finished + CHECKS.length)) break;
     if (attempt === ATTEMPTS) {
       throw aborted(isShared ? 'the pod is open in another tab' : 'requests are in flight');
     }
@@ -54,8 +54,11 @@ async function closeWhenIdle(pod, storage, force) {
   await pod.close();
 }
 
-/** @param {OpenPod} pod */
-async function checkSynced(pod) {
+/**
+ * Resolves with `false` while an account may still be connecting.
+ * @param {OpenPod} pod @param {boolean} isLast
+ */
+async function checkSynced(pod, isLast) {
   /** @param {string} message */
   const refuse = (message) => {
     throw RhizomeError.precondition(message, 'sync first, or pass { force: true } to lose data');
@@ -70,4 +73,13 @@ async function checkSynced(pod) {
     // A space that cannot be opened has no counts.
     if (changes + attachments !== 0) refuse(`space ${name}: ${reason}`);
   }
+  // A host can lose an account, and the other listed browsers may have been erased.
+  const isAlone = recoverable && isDisconnected(devices);
+  if (isAlone && isLast) refuse('cannot check that the host still has this account');
+  return !isAlone;
+}
+
+/** @param {{ this: boolean, connected: boolean }[]} devices Omits this one once it is removed. */
+function isDisconnected(devices) {
+  return devices.some((one) => one.this) && !devices.some((one) => !one.this && one.connected);
 }

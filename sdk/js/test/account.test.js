@@ -2,8 +2,9 @@
 // has the whole journey.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
-import { readdirSync } from 'node:fs';
+import { readdirSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { derive } from '../src/account/passkeys.js';
 import { step, untilSynced } from '../src/account/steps.js';
@@ -12,7 +13,7 @@ import { seal } from '../src/disks/sealed.js';
 import { Rhizome } from '../src/index.js';
 import { linkDevice, signupHost } from './account-support.js';
 import { emptyFolder } from './browser/build.js';
-import { NativePod, skip } from './native.js';
+import { NativePod, program, skip } from './native.js';
 import { APP, dataOf, eventually } from './spaces-support.js';
 
 const long = { skip: skip || (process.env.RHIZOME_LONG ? false : 'needs RHIZOME_LONG=1') };
@@ -252,4 +253,30 @@ test('a pod restores an account from its words', long, async (t) => {
   for await (const { error } of native.lines('recovery.restore', request)) assert.ifError(error);
   const { document } = await native.ask('data.get', { app: APP, path: 'notes/plan' });
   assert.deepEqual(document.fields, PLAN);
+});
+
+test('a restored host admits a signed-out user, and a lost account is kept', long, async (t) => {
+  const { host, newLink, pod, link, kit } = await signedUp(t);
+  const erased = await ownId(pod);
+  await pod.erase();
+  const backup = (...rest) => {
+    const all = ['--dir', host.folder, '--json', 'admin', 'backup', ...rest];
+    return JSON.parse(execFileSync(program, all)).data;
+  };
+  const { path } = backup('create', '--to', emptyFolder(t));
+  const newer = await closing(t, Rhizome.open());
+  await newer.account.signUp(link);
+  await newer.account.confirmKit(await newer.account.kit());
+  await host.stop();
+  rmSync(host.folder, { recursive: true });
+  backup('restore', path);
+  await host.run();
+
+  await eventually(async () => (await newer.status()).connected, false);
+  await assert.rejects(newer.erase(), /host still has this account/);
+  const back = await closing(t, Rhizome.signIn(undefined, { link: (await newLink()).url, kit }));
+  assert.deepEqual(await planOf(back), PLAN);
+  await back.account.remove(erased, kit);
+  await plan(back).set({ body: 'Oslo' });
+  await eventually(async () => (await back.status()).settled, true);
 });

@@ -5,7 +5,7 @@
 import { RhizomeError } from '../error.js';
 import { call, knownHosts, parseLink } from './host.js';
 import { wordsOf } from './passkeys.js';
-import { step, until, untilStored, untilSynced } from './steps.js';
+import { step, until, untilCaughtUp, untilStored, untilSynced } from './steps.js';
 
 export { link } from './link.js';
 export { addPasskey, passkeys, removePasskey } from './passkeys.js';
@@ -47,7 +47,7 @@ export const devices = async (pod) => (await pod.ask('replica.overview', '{}')).
 export async function remove(pod, id, kit) {
   const words = kit === undefined ? undefined : await wordsOf(pod, kit);
   // The removal accepts only those of the device's changes that have arrived here.
-  await untilSynced(pod);
+  await untilCaughtUp(pod);
   await step(pod, 'remove', { id: String(id), kit: words });
   await untilStored(pod);
 }

@@ -7,7 +7,7 @@ import { Pod } from '../pod.js';
 import { fromHex } from '../spaces/replica/hex.js';
 import { call, parseLink } from './host.js';
 import { wordsOf } from './passkeys.js';
-import { untilSynced } from './steps.js';
+import { untilCaughtUp } from './steps.js';
 
 /**
  * @param {SignInOptions} options
@@ -30,7 +30,7 @@ export async function signIn({ link, kit, as = 'Browser' }, open) {
     };
     pod = await open({ enroll });
     // An account whose documents have not arrived must not look empty.
-    await untilSynced(pod);
+    await untilCaughtUp(pod);
     return pod;
   } catch (error) {
     await pod?.close();

@@ -8,6 +8,7 @@ const SYNC_TIMEOUT_MS = 60_000;
 
 /** A replica reconnects after pruning, so a shorter outage is not reported. */
 const OFFLINE_MS = 5_000;
+const CONFIRM_MS = 10_000;
 
 export const pause = () => new Promise((resolve) => setTimeout(resolve, POLL_MS));
 
@@ -48,6 +49,18 @@ export async function until(pod, what, check) {
  */
 export function untilSynced(pod) {
   return until(pod, 'the host to confirm', async () => (await step(pod, 'status')).isCommitted);
+}
+
+/**
+ * Like `untilSynced`, but eventually accepts having all that the host confirmed. A restored host
+ * confirms nothing more until the user has signed in and removed the absent devices.
+ * @param {OpenPod} pod
+ */
+export function untilCaughtUp(pod) {
+  const deadline = performance.now() + CONFIRM_MS;
+  return until(pod, "the host's changes", async () => {
+    return (await step(pod, 'status')).isCommitted || performance.now() > deadline;
+  });
 }
 
 /**
