@@ -110,6 +110,7 @@ export class Pod extends NativePod {
 export class Fleet {
   devices = [];
   prefix = randomUUID();
+  heartbeatMs = 1000;
 
   static async create(t, endpoint) {
     const fleet = Object.assign(new Fleet(), { t, endpoint });
@@ -134,7 +135,7 @@ export class Fleet {
   async migrate(host, ...flags) {
     const line = ['admin storage migrate', `s3://rhizome/${this.prefix}`, '--endpoint', this.endpoint, ...flags];
     const result = await host.command(line.join(' '));
-    const settings = JSON.stringify({ ...JSON.parse(readFileSync(result.storage_file)), heartbeat_ms: 1000 });
+    const settings = JSON.stringify({ ...JSON.parse(readFileSync(result.storage_file)), heartbeat_ms: this.heartbeatMs });
     this.file = join(folder('secret'), 'host-storage.json');
     [this.file, result.storage_file].forEach((file) => writeFileSync(file, settings));
     return result;

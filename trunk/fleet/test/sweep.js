@@ -38,8 +38,12 @@ export const OPERATIONS = {
     },
   },
 
+  report: {
+    prepare: ({ mirror }) => mirror.stop(),
+    run: ({ mirror }) => mirror.start().then(() => mirror.next('synced')),
+  },
+
   takeover: {
-    includesHeartbeats: true,
     async prepare({ node, laptop }) {
       await laptop.stop();
       await node.stop();

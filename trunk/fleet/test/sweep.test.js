@@ -1,5 +1,5 @@
 // Injects each fault into each bucket request of each operation in turn. Without RHIZOME_LONG, it
-// runs a sample. RHIZOME_SWEEP selects operations, separated by commas.
+// runs a sample. RHIZOME_SWEEP selects operations or faults, separated by commas.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -30,12 +30,22 @@ const SAMPLE = [
 const SIMILAR_MAX = 4;
 const NUMBERED = /\/(log|packs|blocks|pins|audit)\//;
 
+/** Requests that accompany many operations, and the one in which they get their turn. */
+const SHARED = [[/\/nodes/, 'takeover'], [/records\/audit/, 'backup'], [/records\/mirrors\/blog/, 'report']];
+
 /** Errors that claim to know what the bucket holds. */
 const MISREAD = /invitation is required|no site is named|is missing|lost a manifest|cannot verify|already holds/;
+
+function selected(table) {
+  const names = (process.env.RHIZOME_SWEEP ?? '').split(',').filter((name) => name in table);
+  return names.length > 0 ? names : Object.keys(table);
+}
 
 async function startHost(t, minio) {
   const front = await proxy(t, minio);
   const fleet = await Fleet.create(t, front.url);
+  // Late heartbeats make a node check its claims, which would add requests on a busy machine.
+  fleet.heartbeatMs = 10_000;
   await fleet.migrate(await fleet.host());
   const node = await fleet.node();
   const laptop = await fleet.tenant('Ana', node);
@@ -52,7 +62,7 @@ async function inject(host, name, fault, isDue) {
   await operation.prepare?.(host);
   host.front.fault = ({ method, url }) => {
     const request = `${method} ${decodeURIComponent(url)}`;
-    if (request.includes('/nodes') && !operation.includesHeartbeats) return undefined;
+    if (SHARED.some(([pattern, owner]) => pattern.test(request) && name !== owner)) return undefined;
     const kind = request.replace(/[\w-]{16,}|(?<=\/)([\da-f]{2}|\d+)(?=\/|$)/g, '*');
     const count = seen.set(kind, (seen.get(kind) ?? 0) + 1).get(kind);
     const isRepetition = count > SIMILAR_MAX && (NUMBERED.test(kind) || kind.includes('/nodes'));
@@ -74,7 +84,7 @@ async function inject(host, name, fault, isDue) {
 }
 
 async function sweep(host, fault) {
-  for (const name of process.env.RHIZOME_SWEEP?.split(',') ?? Object.keys(OPERATIONS)) {
+  for (const name of selected(OPERATIONS)) {
     const done = new Set();
     for (let hit; (hit = await inject(host, name, fault, (request) => !done.has(request))); ) done.add(hit);
     assert.ok(done.size > 0, `${name} made no request`);
@@ -92,7 +102,7 @@ test('a fault in a bucket request loses no write, tenant or mirror', { skip, con
   const minio = new Minio();
   t.after(() => minio.stop());
   await minio.start();
-  const [run, names] = process.env.RHIZOME_LONG ? [sweep, Object.keys(FAULTS)] : [sample, ['a sample']];
+  const [run, names] = process.env.RHIZOME_LONG ? [sweep, selected(FAULTS)] : [sample, ['a sample']];
   await Promise.all(names.map((name) => t.test(name, async (t) => {
     const host = await startHost(t, minio);
     await run(host, name).catch((error) => {
