@@ -96,8 +96,9 @@ function archive() {
     const id = `https://old.mock.test/${n}`;
     return { id: `${id}/activity`, type: 'Create', to: [to], published: new Date(Date.UTC(2020, 0, 1 + n)), object: { id, content: `<p>number ${n}</p>`, ...fields } };
   };
-  const orderedItems = Array.from({ length: 55 }, (_, n) => activity(n, PUBLIC));
+  const orderedItems = Array.from({ length: 54 }, (_, n) => activity(n, PUBLIC));
   const attachment = [{ url: '/media_attachments/a.png', name: 'Squares' }];
+  orderedItems.push(activity(54, PUBLIC, { attachment, sensitive: true }));
   orderedItems.push(activity(55, PUBLIC, { attachment, inReplyTo: 'https://old.mock.test/54' }), activity(56, 'https://old.mock.test/followers'));
   return folderWith('archive', { 'outbox.json': JSON.stringify({ orderedItems }), 'media_attachments/a.png': png() });
 }
@@ -115,6 +116,7 @@ long('an imported account survives mistakes on either side', async (t) => {
     assert.deepEqual([first.posts, first.skipped.length, second.posts, second.existing], [56, 1, 0, 56]);
     const [last, parent] = await hosted();
     assert.deepEqual([last.created_at, last.in_reply_to_id, last.media_attachments[0].description], ['2020-02-25T00:00:00.000Z', parent.id, 'Squares']);
+    assert.deepEqual([last.sensitive, parent.sensitive], [false, true]);
     await refused(social('import', await file('people.csv', mock.handle)), /--list/);
     await social('import', await file('following_accounts.csv', `Account address,Show boosts\n${mock.handle},true\n`));
     await mock.gets('Follow');

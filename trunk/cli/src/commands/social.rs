@@ -200,7 +200,9 @@ async fn post(args: PostArgs, context: &Context) -> Result<(), ApiError> {
     let (descriptions, choices) = (alt, choice);
     let request =
         SocialPostRequest { text, visibility, warning, reply_to, images, descriptions, choices };
-    context.answer::<SocialPost>(&request, |it, look| render::saved("Posted", it, look)).await?;
+    context
+        .answer::<SocialPost>(&request, |it, look| render::posted(&request.visibility, it, look))
+        .await?;
     Ok(())
 }
 

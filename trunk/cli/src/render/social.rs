@@ -38,6 +38,15 @@ pub(crate) fn account(account: &SocialAccount, _: &Look) -> String {
     text
 }
 
+/// The result of `social post`. Only public and unlisted posts have a page.
+pub(crate) fn posted(visibility: &str, post: &SocialSaved, look: &Look) -> String {
+    match (visibility, &post.pending) {
+        ("followers", None) => done(&format!("Posted {} to your followers.", post.path), look),
+        ("direct", None) => done(&format!("Posted {} to the mentioned accounts.", post.path), look),
+        _ => saved("Posted", post, look),
+    }
+}
+
 /// A post or relation.
 pub(crate) fn saved(verb: &str, saved: &SocialSaved, look: &Look) -> String {
     match saved.pending.as_deref().map(clean_line) {

@@ -9,11 +9,12 @@ use rhizome_api::import::Item as Skipped;
 use rhizome_api::social::{APP, SocialImportRequest, SocialImported, SocialProgress};
 use rhizome_api::{ApiError, Problem};
 use rhizome_import::{Action, Earlier, Field, Fields, Import, ImportedItem, Importer};
-use rhizome_import::{Options, Source};
+use rhizome_import::{FILE_BYTES_MAX, Options, Source};
 use rhizome_mastodon::picture::{INPUT_BYTES_MAX, Picture};
 use rhizome_node::Identity;
 use rhizome_node::documents::import::open_source;
-use std::collections::BTreeMap;
+use serde::Deserialize;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::path::Path;
 use std::sync::Arc;
@@ -26,7 +27,23 @@ struct Archive<'a> {
     dry_run: bool,
     /// The new URI of each old one, which keeps threads together.
     uris: BTreeMap<String, String>,
+    /// The activities that are known not to be marked sensitive.
+    unmarked: BTreeSet<String>,
     result: SocialImported,
+}
+
+/// The part of `outbox.json` that the importer does not report.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Outbox {
+    ordered_items: Vec<Activity>,
+}
+
+#[derive(Deserialize)]
+struct Activity {
+    id: Option<String>,
+    #[serde(default, rename = "object", deserialize_with = "is_sensitive")]
+    sensitive: bool,
 }
 
 pub(super) fn import(
@@ -47,8 +64,12 @@ pub(super) fn import(
     if !items.iter().any(|item| item.action.writes()) {
         return Err(unusable(&"it has no readable outbox.json with posts"));
     }
+    let outboxes = items.iter().filter(|it| it.action.writes()).map(|it| it.path.as_str());
+    let outboxes = BTreeSet::from_iter(outboxes).into_iter();
+    let unmarked = outboxes.filter_map(|path| unmarked(source, path)).flatten().collect();
     let (uris, result) = Default::default();
-    let mut archive = Archive { identity, link, source, dry_run: request.dry_run, uris, result };
+    let mut archive =
+        Archive { identity, link, source, dry_run: request.dry_run, uris, unmarked, result };
     for (done, planned) in items.iter().enumerate() {
         if progress.is_closed() {
             return Err(ApiError::new(Problem::INTERRUPTED, "the import was interrupted"));
@@ -84,6 +105,7 @@ impl Archive<'_> {
             return Ok(());
         }
         let pictures = self.pictures(item, uri);
+        post.sensitive |= !pictures.is_empty() && !self.unmarked.contains(original);
         let document = commands::post_document(id, post, &pictures);
         let Ok(mut document) = document.map_err(|error| self.skip(uri, &error.message)) else {
             return Ok(());
@@ -120,6 +142,23 @@ impl Archive<'_> {
     fn skip(&mut self, path: &str, reason: &str) {
         self.result.skipped.push(Skipped { path: path.to_owned(), reason: reason.to_owned() });
     }
+}
+
+/// `None` if the marks cannot be read, so that all pictures count as sensitive.
+fn unmarked(source: &dyn Source, path: &str) -> Option<Vec<String>> {
+    let outbox: Outbox = serde_json::from_slice(&source.read(path, FILE_BYTES_MAX).ok()?).ok()?;
+    Some(
+        outbox
+            .ordered_items
+            .into_iter()
+            .filter(|it| !it.sensitive)
+            .filter_map(|it| it.id)
+            .collect(),
+    )
+}
+
+fn is_sensitive<'de, D: serde::Deserializer<'de>>(object: D) -> Result<bool, D::Error> {
+    Ok(serde_json::Value::deserialize(object)?["sensitive"].as_bool().unwrap_or(false))
 }
 
 fn post(item: &ImportedItem) -> Result<Post, &'static str> {
