@@ -34,7 +34,13 @@ pub(crate) fn update(
         change(&mut entry)?;
         entry.revision += 1;
         let version = found.as_ref().map(|found| &found.version);
-        if bucket.put_if(&key(name), version, &encode(&entry)).map_err(unavailable)?.is_some() {
+        let bytes = encode(&entry);
+        // If only the response was lost, failing would hide the change from this node's mirror.
+        let written = bucket.put_if(&key(name), version, &bytes).or_else(|error| {
+            let stored = bucket.get(&key(name))?.filter(|stored| stored.bytes == bytes);
+            stored.map(|stored| Some(stored.version)).ok_or(error)
+        });
+        if written.map_err(unavailable)?.is_some() {
             return Ok(entry);
         }
     }

@@ -21,7 +21,7 @@ const SAMPLE = [
   ['write', 'lost reply', /PUT .*log/],
   ['takeover', 'no bucket', /GET .*records\/sites\/blog/],
   ['publish', 'conflict', /PUT .*blocks/],
-  ['admit', 'no bucket', /GET .*invitations/],
+  ['admit', 'lost reply', /PUT .*tenants/],
   ['backup', 'unavailable', /GET .*log/],
   ['pin', 'no bucket', /GET \/rhizome\/pins/],
 ];
