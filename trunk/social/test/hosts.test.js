@@ -1,6 +1,8 @@
 // Nightly: several nodes, several domains, retries and quotas.
 
 import assert from 'node:assert/strict';
+import { connect } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { Fleet } from '../../fleet/test/fleet.js';
 import { CREDENTIALS, Minio } from '../../fleet/test/servers.js';
@@ -91,8 +93,10 @@ test('one host with two domains', { skip }, async (t) => {
   });
 
   await t.test('one address is rate-limited, and others are not', async () => {
-    const burst = () => Promise.all(Array.from({ length: 50 }, () => down.send(ana, {}, { from: '127.2.0.1' })));
-    await until('the limit is reached', async () => (await burst()).includes(429));
+    const head = 'GET /users/ana/outbox HTTP/1.1\r\nHost: social.pods.test\r\n';
+    const socket = connect(host.port, '127.0.0.1');
+    socket.write(`${`${head}\r\n`.repeat(1000)}${head}Connection: close\r\n\r\n`);
+    assert.match(await text(socket), /^HTTP\/1.1 401.*HTTP\/1.1 429/s);
     assert.equal(await down.post(ana, 'Hello'), 202);
   });
 

@@ -186,7 +186,7 @@ impl Account {
     ///
     /// # Errors
     ///
-    /// Fails for a direct post if a recipient's server is unreachable.
+    /// Fails for a direct post if a recipient's server is unreachable, or no recipient exists.
     pub fn compose<'a>(&'a self, post: &'a mut Post) -> BoxFuture<'a, Result<(), ApiError>> {
         Box::pin(lookup::compose(self, post))
     }

@@ -15,10 +15,15 @@ pub(super) async fn compose(account: &Account, post: &mut Post) -> Result<(), Ap
     if handles.len() > MENTIONS_MAX {
         return Err(refused(&Refusal::Limit(MENTIONS_MAX, "mentions in a post")));
     }
+    let required = handles.first().filter(|_| post.visibility == Visibility::Direct).cloned();
     let lookups: Vec<_> = handles.into_iter().map(|it| mention(account, post, it)).collect();
     let mut mentions = Vec::new();
     for found in join_all(lookups).await {
         mentions.extend(found?);
+    }
+    if let Some(handle) = required.filter(|_| mentions.is_empty()) {
+        let message = format!("cannot send the direct post: there is no account {handle}");
+        return Err(ApiError::new(Problem::INVALID, message));
     }
     // A bare `@name` links to the first mention with that name, which must be the local one.
     let local = format!("@{}", account.address.domain);

@@ -35,6 +35,10 @@ export async function guards(t, host, ana) {
     sent.destroy();
   });
 
+  await t.test('a direct post to an unknown handle is refused', async () => {
+    await assert.rejects(ana.api('statuses', { status: 'Hi @nobody', visibility: 'direct' }), /no account nobody@pods.test/);
+  });
+
   await t.test('remote HTML is sanitized', async () => {
     await bo.post(ana, '<p onclick="a">Clean<script>b</script><img src=c></p>', { attachment: { url: 'javascript:d' } });
     const post = await ana.sees('Clean');

@@ -41,15 +41,15 @@ export class Mock {
     return activity.type === 'Follow' && this.send({ actor: activity.actor }, { type: 'Accept', object: activity });
   }
 
-  /** A signed request. Unless `from` is set, the proxy reports a new loopback address each time. */
-  fetch(url, body, { keyId = this.profile.publicKey.id, date = new Date(), sent = body, from } = {}) {
+  /** A signed request. The proxy reports a new loopback address each time. */
+  fetch(url, body, { keyId = this.profile.publicKey.id, date = new Date(), sent = body } = {}) {
     const [{ host, pathname }, method] = [new URL(url), body ? 'post' : 'get'];
     const headers = { date: date.toUTCString(), ...(body && { digest: `SHA-256=${createHash('sha256').update(body).digest('base64')}` }) };
     const covered = { '(request-target)': `${method} ${pathname}`, host, ...headers };
     const base = Object.entries(covered).map((line) => line.join(': ')).join('\n');
     const value = sign('sha256', Buffer.from(base), keys.privateKey).toString('base64');
     const signature = `keyId="${keyId}",algorithm="rsa-sha256",headers="${Object.keys(covered).join(' ')}",signature="${value}"`;
-    const address = from ?? `127.1.${(++requests >> 8) & 255}.${requests & 255}`;
+    const address = `127.1.${(++requests >> 8) & 255}.${requests & 255}`;
     return fetch(url, { method, body: sent, headers: { ...headers, signature, accept: TYPE, 'content-type': TYPE, 'x-forwarded-for': address } });
   }
 
