@@ -1,11 +1,10 @@
 // Sites on several nodes that share a bucket.
 
-import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { folderWith } from '../../console/test/pod.js';
 import { Fleet, skip as noMinio } from '../../fleet/test/fleet.js';
 import { Minio, until } from '../../fleet/test/servers.js';
-import { get, site } from './support.js';
+import { get } from './support.js';
 
 const blog = (text) => folderWith('blog', { 'index.html': text });
 
