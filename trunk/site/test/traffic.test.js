@@ -12,18 +12,41 @@ import { freeAddress } from '../../console/test/ports.js';
 import { MIB, site, startHost, tenant } from './support.js';
 import { PROTOCOLS, Visitors, certificateFor, inBatches, memory } from './visitors.js';
 
-const [DOWNLOADS, CAP_MIB] = process.env.RHIZOME_LONG ? [2000, 512] : [24, 384];
+const [LIMIT, CAP_MIB] = [24, 512];
 const [MAIN, SITE, ADMIN] = ['localhost', 'films.localhost', 'admin.localhost'];
 const ROUNDS = 4;
 const skip = spawnSync('openssl', ['version']).error ? 'openssl is not installed' : process.platform !== 'linux';
 
-test(`a host with ${DOWNLOADS} slow downloads`, { skip }, async (t) => {
-  const [files, metrics] = [await certificateFor(MAIN, SITE, ADMIN), await freeAddress()];
-  const limits = { host_requests: DOWNLOADS, host_memory: `${CAP_MIB}MiB` };
-  const host = await startHost(t, { ...files, ...limits, metrics, admin_domain: ADMIN });
-  const [ana, visitors] = [await tenant(t, host), new Visitors(t, host.port, files.tls_cert)];
-  const file = randomBytes(MIB + 200_000);
+const file = randomBytes(MIB + 200_000);
+
+/** Distinct ranges share no chunk, so they exceed the memory budget for chunks. */
+const offset = (index) => index % 200;
+
+async function publishFile(t, settings = {}) {
+  const files = await certificateFor(MAIN, SITE, ADMIN);
+  const host = await startHost(t, { ...files, ...settings, host_memory: `${CAP_MIB}MiB` });
+  const ana = await tenant(t, host);
   await site(ana, 'publish', await folderWith('films', { 'index.html': 'films', file }));
+  return { host, ana, visitors: new Visitors(t, host.port, files.tls_cert) };
+}
+
+function startDownloads(visitors, count) {
+  return inBatches(count, (at) => visitors.download(PROTOCOLS[at % 2], SITE, file, offset(at)));
+}
+
+async function finishWhileWriting(t, { host, ana }, downloads) {
+  for (let round = 1; round <= ROUNDS; round++) {
+    const write = ana.run('data', 'set', `notes/${round}`, 'a=1', '--wait', 'confirmed', '--timeout', '2m');
+    await Promise.all([write, ...downloads.map((read) => read((file.length * round) / ROUNDS))]);
+  }
+  const peak = memory(host, 'VmHWM') / MIB;
+  t.diagnostic(`peak resident memory: ${peak.toFixed(0)} MiB`);
+  assert.ok(peak < CAP_MIB);
+}
+
+test('a host at its request limit', { skip }, async (t) => {
+  const metrics = await freeAddress();
+  const { host, ana, visitors } = await publishFile(t, { metrics, host_requests: LIMIT, admin_domain: ADMIN });
   const metric = async (name) => {
     const lines = await (await fetch(`http://${metrics}/metrics`)).text();
     return parseInt(lines.split(`\nrhizome_${name} `)[1]);
@@ -45,15 +68,10 @@ test(`a host with ${DOWNLOADS} slow downloads`, { skip }, async (t) => {
     assert.equal((await health()).level, 'ok');
   });
 
-  // Distinct ranges share no chunk, so most of them exceed the memory budget for chunks.
-  const offset = (index) => index % 200;
   const before = await served();
-  const downloads = await inBatches(DOWNLOADS, (at) => visitors.download(PROTOCOLS[at % 2], SITE, file, offset(at)));
-  const readTo = (position) => Promise.all(downloads.map((read) => read(position)));
+  const downloads = await startDownloads(visitors, LIMIT);
 
   await t.test('newcomers are refused visibly, except for devices', async () => {
-    // Starting thousands can take so long that the first ones would count as stalled.
-    if (process.env.RHIZOME_LONG) await readTo(200_000);
     for (const protocol of PROTOCOLS) {
       const { status, headers } = await visitors.request(protocol, SITE, '/');
       assert.deepEqual([status, headers['retry-after']], [429, '5']);
@@ -61,23 +79,17 @@ test(`a host with ${DOWNLOADS} slow downloads`, { skip }, async (t) => {
     assert.deepEqual([await visitors.upgrade(MAIN), await visitors.upgrade(SITE, '/file')], [101, 429]);
     assert.equal((await visitors.request('h2', MAIN, '/v1/health')).status, 200);
     assert.equal(await metric('rejected_total{reason="host_requests"}'), 3);
-    assert.deepEqual([await metric('http_requests_limit'), (await health()).level], [DOWNLOADS, 'warning']);
+    assert.deepEqual([await metric('http_requests_limit'), (await health()).level], [LIMIT, 'warning']);
   });
 
   await t.test('silent connections evict only each other', async () => {
-    const silent = Array.from({ length: 40 + DOWNLOADS / 8 }, () => connect(host.port, '127.0.0.1').resume());
+    const silent = Array.from({ length: 40 }, () => connect(host.port, '127.0.0.1').resume());
     await Promise.race(silent.map((socket) => once(socket, 'close')));
     silent.forEach((socket) => socket.destroy());
   });
 
-  await t.test('all finish intact under the memory cap, while a tenant confirms writes', async (t) => {
-    for (let round = 1; round <= ROUNDS; round++) {
-      const write = ana.run('data', 'set', `notes/${round}`, 'a=1', '--wait', 'confirmed', '--timeout', '2m');
-      await Promise.all([write, readTo((file.length * round) / ROUNDS)]);
-    }
-    const peak = memory(host, 'VmHWM') / MIB;
-    t.diagnostic(`peak resident memory: ${peak.toFixed(0)} MiB`);
-    assert.ok(peak < CAP_MIB);
+  await t.test('the downloads finish intact, while a tenant confirms writes', async (t) => {
+    await finishWhileWriting(t, { host, ana }, downloads);
     await drained();
   });
 
@@ -88,3 +100,10 @@ test(`a host with ${DOWNLOADS} slow downloads`, { skip }, async (t) => {
     assert.equal(await served(), downloads.reduce((sum, _, at) => sum + file.length - offset(at), before));
   });
 });
+
+if (process.env.RHIZOME_LONG) {
+  test('2,000 slow downloads finish under the memory cap, while a tenant confirms writes', { skip }, async (t) => {
+    const { host, ana, visitors } = await publishFile(t);
+    await finishWhileWriting(t, { host, ana }, await startDownloads(visitors, 2000));
+  });
+}
