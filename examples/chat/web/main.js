@@ -4,7 +4,7 @@ import { initializeApp } from 'firebase/app';
 import { GoogleAuthProvider, getAuth, onAuthStateChanged, signInWithPopup, signOut } from 'firebase/auth';
 import { addDoc, collection, deleteDoc, initializeFirestore, limitToLast, onSnapshot, orderBy, query, serverTimestamp } from 'firebase/firestore';
 import { deleteObject, getDownloadURL, getStorage, ref, uploadBytes } from 'firebase/storage';
-import { createRoom, invite } from './rooms.js';
+import { createRoom, invite, ownedRoom } from './rooms.js';
 
 /** @typedef {import('firebase/auth').User} User */
 
@@ -19,7 +19,7 @@ function report({ message }) {
 /**
  * Asks for a link and a name, unless this browser has a room.
  *
- * @returns {Promise<{ space: string, memberName: string, isNew?: boolean, isOwner?: boolean }>}
+ * @returns {Promise<{ space: string, memberName: string, isNew?: boolean }>}
  */
 async function chooseRoom() {
   const saved = localStorage.getItem('chat-room');
@@ -37,7 +37,7 @@ async function chooseRoom() {
   const isOwner = !link || link.includes('#signup=');
   report({ message: isOwner ? 'Creating the room…' : 'Joining…' });
   const space = isOwner ? await createRoom(link, memberName) : link;
-  return { space, memberName, isOwner, isNew: true };
+  return { space, memberName, isNew: true };
 }
 
 /** @param {import('firebase/firestore').QueryDocumentSnapshot} message @param {User} user */
@@ -47,6 +47,7 @@ function bubble(message, user) {
   item.append(Object.assign(document.createElement('b'), { textContent: name }), text);
   if (picture) {
     const image = item.appendChild(Object.assign(new Image(), { alt: `Picture from ${name}` }));
+    image.onload = () => element('messages').lastElementChild?.scrollIntoView(false);
     // Another member wrote the path, so `ref` may throw.
     const load = async () => (image.src = await getDownloadURL(ref(getStorage(), picture)));
     load().catch(() => (image.alt = 'Picture unavailable'));
@@ -62,6 +63,14 @@ function bubble(message, user) {
 async function remove(message) {
   const { picture } = message.data();
   await Promise.all([deleteDoc(message.ref), picture && deleteObject(ref(getStorage(), picture))]);
+}
+
+/** @param {User} user */
+async function offerInvites({ uid }) {
+  const room = await ownedRoom(uid);
+  if (!room) return;
+  element('invite').onclick = () => showInvite(room).catch(report);
+  element('invite').hidden = false;
 }
 
 /** @param {string} room */
@@ -96,18 +105,16 @@ async function send(messages, { uid, displayName: name }) {
 }
 
 async function start() {
-  const { isNew, isOwner, ...room } = await chooseRoom();
+  const { isNew, ...room } = await chooseRoom();
   const app = initializeApp({ projectId: 'chat' });
   const messages = collection(initializeFirestore(app, room), 'messages');
   const signIn = () => signInWithPopup(getAuth(app), new GoogleAuthProvider());
   if (isNew) {
     await signIn();
     report({ message: '' });
-    localStorage.setItem('chat-room', JSON.stringify({ ...room, isOwner }));
+    localStorage.setItem('chat-room', JSON.stringify(room));
     history.replaceState(null, '', location.pathname);
   }
-  element('invite').hidden = !isOwner;
-  element('invite').onclick = () => showInvite(room.space).catch(report);
   element('sign-in').onclick = () => signIn().catch(report);
   element('sign-out').onclick = () => signOut(getAuth(app)).catch(report);
 
@@ -118,7 +125,9 @@ async function start() {
     element('user').textContent = user?.displayName ?? '';
     element('sign-in').hidden = Boolean(user);
     for (const id of ['sign-out', 'room']) element(id).hidden = !user;
+    for (const id of ['invite', 'invitation']) element(id).hidden = true;
     if (!user) return;
+    offerInvites(user).catch(report);
     unsubscribe = onSnapshot(query(messages, orderBy('at'), limitToLast(200)), (snapshot) => render(snapshot, user), report);
     element('compose').onsubmit = (event) => {
       event.preventDefault();

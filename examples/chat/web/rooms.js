@@ -36,6 +36,15 @@ export async function createRoom(signUpLink, memberName) {
   return space.id;
 }
 
+/**
+ * The id of the room in which the user has this uid, if they own it.
+ * @param {string} uid
+ */
+export async function ownedRoom(uid) {
+  const rooms = await (await open()).spaces.list();
+  return rooms.find(({ member, role }) => member === uid && role === 'owner')?.id;
+}
+
 /** @param {string} room */
 export async function invite(room) {
   const space = await (await open()).spaces.open(room);

@@ -201,7 +201,9 @@ test("from an empty folder to two people who share through the dev server's clou
   const { context } = await Browser.start(t, folder);
   context.setDefaultTimeout(90_000);
   const ana = await enter(await context.newPage(), at.laptop, 'Ana');
-  const ben = await enter(await context.newPage(), at.friend, 'Ben', await invite(ana));
+  // An owner who follows her own link stays the owner.
+  const tab = await enter(await context.newPage(), await invite(ana), 'Ana');
+  const ben = await enter(tab, at.friend, 'Ben', await invite(tab));
   await send(ana, 'Garden', 256);
   await showsPhoto(ben, 256);
   assert.equal(await ben.locator('article.own').count(), 0);
