@@ -26,9 +26,9 @@ const SAMPLE = [
   ['pin', 'no bucket', /GET \/rhizome\/pins/],
 ];
 
-/** Of the requests that differ only in a block or a log number, this many get a turn. */
+/** Of the requests that differ only in a block, a tenant or a number, this many get a turn. */
 const SIMILAR_MAX = 4;
-const NUMBERED = /\/(log|packs|blocks|pins|audit)\//;
+const NUMBERED = /\/(log|packs|blocks|pins|audit|tenants)\//;
 
 /** Requests that accompany many operations, and the one in which they get their turn. */
 const SHARED = [[/\/nodes/, 'takeover'], [/records\/audit/, 'backup'], [/records\/mirrors\/blog/, 'report']];
