@@ -25,11 +25,13 @@ export function loadReplica(source) {
 }
 
 function wayOut(message) {
+  if (/Text(En|De)coder/.test(message)) return "for Jest's jsdom, copy TextEncoder and TextDecoder from node:util to globalThis in setupFiles";
   if (/unsafe-eval|CSP|Content.Security/i.test(message)) return "allow WebAssembly in the Content Security Policy: script-src 'self' 'wasm-unsafe-eval'";
   return 'serve rhizome_wasm_bg.wasm with the page (webpack: check output.publicPath), or pass its URL to init()';
 }
 
 async function load(source) {
+  if (!globalThis.TextEncoder || !globalThis.TextDecoder) throw new Error('TextEncoder or TextDecoder is not defined');
   const wasm = preloaded.bindings ?? (await import('../wasm/rhizome_wasm.js'));
   await wasm.default({ module_or_path: source ?? (await (await platform()).replicaSource()) });
   return wasm;

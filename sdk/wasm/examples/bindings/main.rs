@@ -4,6 +4,7 @@
 //! drops functions that are there twice, and puts the others in an order that compresses well.
 #![expect(clippy::disallowed_methods, reason = "a tool of the build: reads and writes files")]
 
+mod codecs;
 mod duplicates;
 mod reorder;
 mod similarity;
@@ -32,6 +33,8 @@ fn write(replica: &Path, folder: &Path) -> Result<(), Box<dyn Error>> {
     let mut bindgen = Bindgen::new();
     bindgen.input_path(replica).remove_name_section(true).remove_producers_section(true);
     bindgen.web(true)?.generate(folder)?;
+    let script = folder.join(format!("{}.js", bindgen.stem()?));
+    std::fs::write(&script, codecs::defer(std::fs::read_to_string(&script)?)?)?;
     let bound = folder.join(format!("{}_bg.wasm", bindgen.stem()?));
     let reordered = reorder::functions(&std::fs::read(&bound)?)?;
     Ok(std::fs::write(bound, reordered)?)
