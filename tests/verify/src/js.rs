@@ -25,7 +25,7 @@ const BINDINGS: &str = "bindings";
 /// Runs ESLint and strict type checks, and the tests of that set-up.
 pub fn lint(root: &Path, options: Options) -> Outcome {
     let main = Step::program("node").with(&[&format!("{LINT_FOLDER}/main.js")]);
-    let tests = test_files(&[format!("{LINT_FOLDER}/check.test.js")], root);
+    let tests = test_files(&[format!("{LINT_FOLDER}/check.test.js")], root, options);
     // The tests have a timeout, so they must not starve at low priority.
     each(&[main.nice(19), tests], root, options.long)
 }
@@ -38,22 +38,14 @@ pub fn run(root: &Path, options: Options) -> Outcome {
 
 /// Tests the package and the console in Chromium.
 pub fn browsers(root: &Path, options: Options) -> Outcome {
-    let console = test_files(&crate_tests(root, |name| name == CONSOLE), root);
+    let console = test_files(&crate_tests(root, |name| name == CONSOLE), root, options);
     with_package(&[script("test:browser", root), console], root, options)
 }
 
 /// Runs the other crates' JavaScript tests, which start hosts and the servers around them.
 pub fn hosting(root: &Path, options: Options) -> Outcome {
-    let mut files = crate_tests(root, |name| name != CONSOLE);
-    // The whole fault sweep takes longer than the timeout for one file.
-    let sweep = files.extract_if(.., |file| options.long && file.ends_with("sweep.test.js")).next();
-    let mut steps = vec![test_files(&files, root)];
-    steps.extend(
-        sweep.map(|file| {
-            test_runner("node", root).with(&["--test", "--test-timeout=3600000", &file])
-        }),
-    );
-    with_package(&steps, root, options)
+    let files = crate_tests(root, |name| name != CONSOLE);
+    with_package(&[test_files(&files, root, options)], root, options)
 }
 
 /// Tests the package in Firefox and WebKit.
@@ -85,10 +77,12 @@ fn script(name: &str, root: &Path) -> Step {
     test_runner("npm", root).with(&["run", "--silent", "--prefix", FOLDER, name])
 }
 
-fn test_files(files: &[String], root: &Path) -> Step {
+fn test_files(files: &[String], root: &Path, options: Options) -> Step {
+    // The timeout is for a whole file, which in nightly runs may hold a sweep.
+    let timeout = if options.long { "--test-timeout=3600000" } else { "--test-timeout=300000" };
     let node = test_runner("node", root)
         .with(&["--experimental-websocket", "--test"])
-        .with(&["--test-concurrency=2", "--test-timeout=300000"]);
+        .with(&["--test-concurrency=2", timeout]);
     files.iter().fold(node, |step, file| step.with(&[file]))
 }
 

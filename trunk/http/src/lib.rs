@@ -20,6 +20,8 @@ mod extension;
 mod health;
 pub mod owner;
 mod pages;
+#[cfg(feature = "hosting")]
+mod platform;
 mod ports;
 #[cfg(feature = "hosting")]
 mod prometheus;

@@ -1,3 +1,5 @@
+//! Tests of the link and message formats.
+
 use crate::relay::{Filter, RelayMessage, WebAccess};
 use crate::{Passkey, REQUEST_BYTES_MAX, Request, Response, SignupLink};
 use rhizome_api::Problem;

@@ -122,6 +122,7 @@ fn secrets_are_never_flags() {
             "leave words_file",
             "rescue words_file",
             "connect code_file",
+            "restore words_file",
             "verify kit",
             "verify words_file",
             "restore words_file",

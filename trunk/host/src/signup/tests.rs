@@ -1,3 +1,5 @@
+//! Tests of sign-up links and of the limits on their tenants.
+
 use super::{Responder, links, require_invited, spaces_max};
 use crate::tenants;
 use rhizome_api::Problem;

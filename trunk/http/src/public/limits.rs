@@ -1,6 +1,7 @@
 //! Applies the `host_requests` setting to the public listener, and reports its load.
 
 use super::forwarded::TrustedProxies;
+use crate::platform::descriptors_max;
 use crate::server::{Limiter, Policy};
 use axum::http::HeaderMap;
 use metrics::{Gauge, counter, gauge};
@@ -57,14 +58,4 @@ impl Policy for PublicPolicy {
         counter!("rhizome_rejected_total", "reason" => "host_requests").increment(1);
         HttpLoad::of(&self.node).inspect(|load| load.note_refusal());
     }
-}
-
-#[cfg(unix)]
-fn descriptors_max() -> u64 {
-    rustix::process::getrlimit(rustix::process::Resource::Nofile).current.unwrap_or(u64::MAX)
-}
-
-#[cfg(not(unix))]
-const fn descriptors_max() -> u64 {
-    u64::MAX
 }
