@@ -65,6 +65,19 @@ test('the admin pages', { skip }, async (t) => {
     await submit({ Search: 'ZOË' }, 'Search', '1–1 of 1');
   });
 
+  await t.test('offer fediverse accounts, and block a domain', async () => {
+    await host.run('admin', 'domain', 'add', 'fedi.test');
+    await tab.click('Fediverse');
+    await submit({}, 'Enable', 'Accounts on');
+    await submit({ 'Domains to block': 'spam.test\n*' }, 'Block', 'Blocked 1 domain and skipped 1 row');
+    const { domains, blocks } = await host.run('admin', 'social', 'status');
+    assert.deepEqual([domains, blocks[0].domain], [['fedi.test'], 'spam.test']);
+    await submit({}, 'Unblock', 'Unblocked spam.test');
+    await submit({ 'Domain to confirm': 'fedi.test' }, 'Disable', 'Accounts off');
+    await host.run('admin', 'domain', 'remove', 'fedi.test', '--force', '--yes');
+    await tab.click('Tenants');
+  });
+
   await t.test('removal needs the typed name, and can be undone', async () => {
     const typed = (name) => ({ [`Type ${MARKUP} to confirm`]: name });
     await tab.click(MARKUP);
@@ -92,23 +105,10 @@ test('the admin pages', { skip }, async (t) => {
     const { entries } = await host.run('admin', 'audit');
     const of = (action) => entries.filter((entry) => entry.action === `admin.${action}`);
     assert.deepEqual(of('invite.create').map((one) => one.actor.split(' ')[0]), ['local', 'web']);
-    assert.deepEqual(of('domain.add').map((one) => Boolean(one.error)), [false, false, true]);
+    assert.deepEqual(of('domain.add').map((one) => Boolean(one.error)), [false, false, true, false]);
     assert.equal(of('tenant.quota')[0].details.quota_bytes, '3145728');
     assert.ok(entries.every((entry) => entry.finished));
     assert.doesNotMatch(JSON.stringify(entries), RegExp(`${code}|rhizome-peer:|\\.list`));
-  });
-
-  await t.test('offer fediverse accounts, and block a domain', async () => {
-    await host.run('admin', 'domain', 'add', 'fedi.test');
-    await tab.click('Fediverse');
-    await submit({}, 'Enable', 'Accounts on');
-    await submit({ 'Domains to block': 'spam.test\n*' }, 'Block', 'Blocked 1 domain and skipped 1 row');
-    const { domains, blocks } = await host.run('admin', 'social', 'status');
-    assert.deepEqual([domains, blocks[0].domain], [['fedi.test'], 'spam.test']);
-    await submit({}, 'Unblock', 'Unblocked spam.test');
-    await submit({ 'Domain to confirm': 'fedi.test' }, 'Disable', 'Accounts off');
-    await host.run('admin', 'domain', 'remove', 'fedi.test', '--force', '--yes');
-    await tab.click('Tenants');
   });
 
   await t.test('create and revoke a sign-up link', async () => {
