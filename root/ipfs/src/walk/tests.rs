@@ -32,7 +32,7 @@ fn scopes_and_ranges_select_blocks_depth_first() {
         ("f", Scope::Entity, "", false, "++abcd"),
         ("f", Scope::Entity, "1:2", false, "++bc"),
         ("f", Scope::Entity, "-2:*", false, "++ad"),
-        ("f", Scope::Entity, "-99:-3", false, "++ab"),
+        ("f", Scope::Entity, "-99:-3", false, "++abc"),
         ("f", Scope::Entity, "3:-1", false, "++ad"),
         ("f", Scope::Entity, "5:9223372036854775807", false, "++"),
     ] {
