@@ -9,7 +9,8 @@ cd "$work"
 if ! apt-get -qq download snac2 2>/dev/null; then
   mkdir -p lists/partial
   keyring=/usr/share/keyrings/debian-archive-keyring.gpg
-  echo "deb [signed-by=$keyring] http://deb.debian.org/debian bookworm-backports main" >sources.list
+  mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' 'Codename: bookworm' | head -n 1)
+  echo "deb [signed-by=$keyring] $mirror bookworm-backports main" >sources.list
   set -- -qq -o "Dir::Etc::SourceList=$work/sources.list" -o Dir::Etc::SourceParts=- \
     -o "Dir::State::Lists=$work/lists" -o "Dir::Cache=$work"
   apt-get "$@" update
