@@ -10,8 +10,8 @@ import { gzipSync } from 'node:zlib';
 const JAVASCRIPT_KB_MAX = 48;
 const FIRESTORE_KB_MAX = 54;
 
-/** Catches unnoticed growth (docs/decision/browsers.md). */
-const REPLICA_KB_MAX = 2050;
+/** Catches unnoticed growth (docs/decision/browsers.md). rustup's prebuilt library adds about 40 kB. */
+const REPLICA_KB_MAX = 2090;
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const kB = (bytes) => Math.ceil(bytes.length / 1_000);
