@@ -72,7 +72,7 @@ test('a project that knows nothing of devices has them, and keys for each', { sk
   const terminal = new Terminal(join(folder, 'src'), `'${program}' dev --devices 3`);
   await terminal.until(/press h/);
   const names = Array.from(terminal.said.matchAll(/(\w+): +http:..\1\.localhost/g), ([, name]) => name);
-  assert.deepEqual(names, ['laptop', 'phone', 'tablet']);
+  assert.deepEqual(names, ['laptop', 'phone', 'tablet', 'friend']);
   const second = new Terminal(folder, `'${program}' dev`);
   assert.deepEqual(await once(second.process, 'close'), [1, null]);
   assert.match(second.said.trim(), /^error: another dev server is using this project's devices: .* process \d+.*$/);

@@ -85,6 +85,7 @@ async function secondCopy(t) {
   const folder = mkdtempSync(join(tmpdir(), 'rhizome-'));
   t.after(() => rmSync(folder, { recursive: true, force: true }));
   cpSync(fileURLToPath(new URL('../src', import.meta.url)), join(folder, 'src'), { recursive: true });
+  cpSync(fileURLToPath(new URL('../wasm/rhizome_wasm.js', import.meta.url)), join(folder, 'wasm/rhizome_wasm.js'));
   writeFileSync(join(folder, 'package.json'), '{"type":"module"}');
   return import(pathToFileURL(join(folder, 'src/firestore/index.js')));
 }
