@@ -10,7 +10,6 @@ import { parseArgs } from 'node:util';
 import { Client } from './firestore.mjs';
 import { generate } from './generate.mjs';
 import { known } from './known.mjs';
-import { Package } from './package.mjs';
 import { Pod } from './pod.mjs';
 import { run } from './run.mjs';
 import { shrink } from './shrink.mjs';
@@ -58,7 +57,8 @@ function enough() {
 
 /** The cases of the seeds from `next` on, without `to`, on one pod. */
 async function together(next, to) {
-  const pod = await (options.package ? Package.start() : Pod.start(options.rhizome, tmpdir()));
+  // Importing the SDK needs its WebAssembly build, which a pod's run does not wait for.
+  const pod = await (options.package ? (await import('./package.mjs')).Package.start() : Pod.start(options.rhizome, tmpdir()));
   const lane = async () => {
     const client = await Client.start();
     while (next < to && !enough()) {
