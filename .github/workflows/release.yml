@@ -1,5 +1,5 @@
 # Builds the packages for a version tag, and attaches them to a draft release.
-# This workflow has never run: `cargo verify release` only lints it and type-checks its targets.
+# This workflow has never run. `cargo verify release` lints it and type-checks its targets.
 name: Release
 
 on:
