@@ -148,12 +148,20 @@ test('history is forgotten for any tab that asks, and stays whole where there is
     return [(await note.get()).data.n, (await note.history()).length];
   };
   const forget = () => rhizome.forgetHistory().catch(({ code }) => code);
-  await room(2_000_000);
-  await leader.evaluate(async () => {
+  await room(3_000_000);
+  const pictures = await leader.evaluate(async () => {
     await open();
     const text = () => btoa(String.fromCharCode(...crypto.getRandomValues(new Uint8Array(60_000))));
     for (let n = 0; n < 6; n += 1) await db.doc('notes/saved').set({ n, text: text() });
-    for (let n = 0; n < 9; n += 1) await db.doc(`pictures/${n}`).set({ text: text() });
+    // They fill the quota, and exceed the reserve for pruning.
+    for (let n = 0; ; n += 1) {
+      try {
+        await db.doc(`pictures/${n}`).set({ text: text() });
+      } catch (error) {
+        if (error.code !== 'resource-exhausted') throw error;
+        return n;
+      }
+    }
   });
   await page.evaluate(() => open().then(() => {}));
   assert.equal(await page.evaluate(forget), 'resource-exhausted');
@@ -165,7 +173,7 @@ test('history is forgotten for any tab that asks, and stays whole where there is
   const again = await browser.tab();
   await again.evaluate(() => open().then(() => {}));
   assert.deepEqual(await again.evaluate(look), [5, 0]);
-  assert.equal(await again.evaluate(() => db.collection('pictures').count()), 9);
+  assert.equal(await again.evaluate(() => db.collection('pictures').count()), pictures);
 });
 
 test('a connection to the storage that the browser dropped is made again', { skip }, async (t) => {
