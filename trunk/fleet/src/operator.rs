@@ -10,6 +10,11 @@ use rhizome_home::clock;
 use serde::Serialize;
 use std::io;
 use std::path::Path;
+use std::time::{Duration, Instant};
+
+/// An old heartbeat is watched for at least this long, which outlasts a node's request retries.
+const WATCH_MIN: Duration = Duration::from_secs(15);
+const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The state of a host's bucket.
 #[derive(Debug, Serialize)]
@@ -73,10 +78,30 @@ pub fn mark_restored(dir: &Path, storage_file: Option<&Path>) -> Result<u64, Api
 /// The bucket of a host whose nodes are all stopped.
 pub(crate) fn connect_stopped(dir: &Path, storage_file: Option<&Path>) -> Result<Bucket, ApiError> {
     let (bucket, file) = connect(dir, storage_file)?;
-    if nodes(&bucket, &file).map_err(unavailable)?.iter().any(|node| node.alive) {
+    if is_any_running(&bucket, &file).map_err(unavailable)? {
         return Err(refused("a node is running; stop all nodes first"));
     }
     Ok(bucket)
+}
+
+/// A node removes its heartbeat when it stops. An old one remains after a crash, but also after a
+/// bucket outage or with a wrong clock, so it must stay unchanged to count as stopped.
+fn is_any_running(bucket: &Bucket, file: &StorageFile) -> io::Result<bool> {
+    let first = nodes(bucket, file)?;
+    if first.is_empty() || first.iter().any(|node| node.alive) {
+        return Ok(!first.is_empty());
+    }
+    let is_unchanged = |node: &NodeStatus| {
+        first.iter().any(|it| it.id == node.id && it.heartbeat_ms == node.heartbeat_ms)
+    };
+    let end = Instant::now() + (MISSED_MAX * file.heartbeat_interval()).max(WATCH_MIN);
+    while Instant::now() < end {
+        std::thread::sleep(WATCH_INTERVAL);
+        if !nodes(bucket, file)?.iter().all(is_unchanged) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 pub(crate) fn connect(

@@ -97,11 +97,23 @@ test('storage errors', { skip }, async (t) => {
     front.fault = undefined;
   });
 
+  await t.test('a node whose heartbeat is late does not count as stopped', async () => {
+    let readsLeft = Infinity;
+    front.fault = async ({ method, url }) => {
+      if (!url.includes('/nodes/')) return;
+      if (method === 'PUT') await until('the command has seen the late heartbeat', () => readsLeft <= 0);
+      else readsLeft -= 1;
+    };
+    await until('the heartbeat is late', async () => !(await node.command('admin storage status')).nodes[0].alive);
+    readsLeft = 2;
+    await assert.rejects(node.command('admin storage repair'), /stop all nodes/);
+    front.fault = undefined;
+  });
+
   await t.test('a gap in a log is repaired, and a tenant without a head is removed', async () => {
     const volumes = join(minio.bucket, fleet.prefix, 'volumes');
     const volume = join(volumes, readdirSync(volumes)[0]);
     const entries = () => readdirSync(join(volume, 'log')).sort();
-    await assert.rejects(node.command('admin storage repair'), /stop all nodes/);
     await node.stop();
     // Each failed claim leaves a fence. Without the first, the log looks as if a claim had skipped it.
     const before = entries().length;
