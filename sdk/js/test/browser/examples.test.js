@@ -132,10 +132,12 @@ test('two people type in one text, and see each other', { skip }, async (t) => {
 
   // Whoever leaves takes their caret along, also to come back.
   await ben.waitForSelector('#carets span[data-name=Ana]');
+  // The reloaded page shows a new caret, so it gets another name.
+  await ben.evaluate(() => (localStorage.name = 'Benjamin'));
   await ben.reload();
   await ben.waitForSelector('#carets span[data-name=Ana]');
   assert.equal(await ben.locator('#carets span').count(), 1);
-  await ana.waitForSelector('#carets span', { state: 'detached' });
+  await ana.waitForSelector('#carets span[data-name=Ben]', { state: 'detached' });
 
   // A click outlasts what somebody else types meanwhile.
   await ben.click('#new');

@@ -51,7 +51,13 @@ async function inputMethod(browser, page) {
   };
 }
 
-/** Until what others wrote has arrived, though the field does not show it. */
+/** Waits until a composing field has fetched a text that it does not show yet. Its requests precede these. */
+async function hasReceived(page, text) {
+  await isWritten(page, text);
+  await page.evaluate(async () => void (await (await db.doc('notes/1').text('body')).refresh()));
+}
+
+/** Leaves time for a write that must not happen. */
 const pause = (page) => page.evaluate(() => new Promise((resolve) => setTimeout(resolve, 200)));
 
 test('what others write among letters that are put together stays', { skip }, async (t) => {
@@ -64,7 +70,7 @@ test('what others write among letters that are put together stays', { skip }, as
   await method.compose('ka');
   await isWritten(ana, 'abcka');
   await ana.evaluate(async () => (await db.doc('notes/1').text('body')).splice(4, 0, 'X'));
-  await pause(ana);
+  await hasReceived(ana, 'abckXa');
   await method.commit('か');
   await agree([ana], 'abcかX');
 });
@@ -142,8 +148,8 @@ test('an input method goes on while others write', { skip }, async (t) => {
   await shows(ben, 'aにb');
   await select(ben, 1);
   await ben.keyboard.type('xy');
+  await hasReceived(ana, 'axyにb');
   await compose('にほ');
-  await pause(ben);
   assert.equal(await ana.evaluate(() => field.value), 'aにほb');
   await commit('日本');
   await agree([ana, ben], 'axy日本b');
@@ -155,7 +161,7 @@ test('an input method goes on while others write', { skip }, async (t) => {
   await ben.keyboard.press('ControlOrMeta+a');
   await ben.keyboard.press('Delete');
   await ben.keyboard.type('x');
-  await pause(ben);
+  await hasReceived(ana, 'x');
   await commit('日本');
   await agree([ana, ben], 'x日本');
   assert.deepEqual(await ana.evaluate(() => [field.selectionStart, failed]), [3, []]);
@@ -170,7 +176,7 @@ test('line ends of two letters stay, and what is typed comes where the caret is'
   const { compose, commit } = await inputMethod(browser, page);
   await compose('に');
   await page.evaluate(async () => (await db.doc('notes/1').text('body')).splice(0, 0, 'x\r\n'));
-  await pause(page);
+  await hasReceived(page, 'x\r\na\r\nb\r\ncに');
   await commit('!');
   await shows(page, 'x\na\nb\nc!');
   await isWritten(page, 'x\r\na\r\nb\r\nc!');
