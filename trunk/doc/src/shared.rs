@@ -26,7 +26,7 @@ pub use edit::inserted_by;
 pub(crate) use edit::lineage;
 use guard::guarded;
 pub use guard::set_trap_handler;
-pub(crate) use recent::{Merged, compacted, merge};
+pub(crate) use recent::{Merged, compacted, converted, merge};
 use rhizome_schema::{Code, FieldPath, Value};
 use std::collections::HashSet;
 use std::fmt;
@@ -83,6 +83,9 @@ pub(crate) struct Shared {
     pub(crate) string: StringCache,
     shape: Shape,
     stored: Vec<u8>,
+    /// Whether saving `doc` is known to give loadable bytes: it was converted or has been loaded in
+    /// one piece, and only this process's splices of the current version have followed.
+    is_verified: bool,
 }
 
 /// What a text or a list was made of at some moment: the changes that nothing else followed then.
@@ -190,7 +193,8 @@ impl Shared {
         }
         .expect("a new object takes its first value");
         doc.commit_with(at_no_time());
-        Some(Self { stored: stored::begin(&mut doc), doc, at, shape, string: StringCache::new() })
+        let (stored, string) = (stored::begin(&mut doc), StringCache::of(plain));
+        Some(Self { doc, at, string, shape, stored, is_verified: true })
     }
 
     /// Reads stored bytes.
@@ -204,7 +208,8 @@ impl Shared {
             }
         });
         let (shape, at) = found.ok_or(SharedError::Stored)?;
-        Ok(Self { doc, at, shape, stored: bytes.to_vec(), string: StringCache::new() })
+        let is_verified = stored::is_compact(bytes);
+        Ok(Self { doc, at, shape, stored: bytes.to_vec(), string: StringCache::new(), is_verified })
     }
 
     /// What is stored: all changes there ever were.
@@ -242,15 +247,19 @@ impl Shared {
         if *seen != now {
             self.string.clear();
         }
+        // Cleared first, so that a rollback leaves it cleared.
+        let stays_verified = std::mem::take(&mut self.is_verified) && *seen == now;
         let made = match *seen == now {
             true => self.commit(change)?,
             false if seeks > SEEKS_MAX => self.commit_apart(actor, seen, change)?,
             false => self.commit_isolated(actor, seen, change)?,
         };
+        self.is_verified = stays_verified;
         let Some(change) = made else { return Ok(None) };
         let (before, edit) = (self.stored.clone(), change.raw_bytes().to_vec());
         let marks = edit::marks(&change.decode().operations);
-        stored::append(&mut self.stored, &mut self.doc, &[(&edit, marks)]);
+        self.is_verified &= !marks;
+        stored::append(self, &[(&edit, marks)]);
         recent::note(before, &edit, self);
         Ok(Some(SharedEdit { change: edit, version: SharedVersion(vec![change.hash()]) }))
     }
@@ -326,7 +335,8 @@ impl Shared {
     fn fork(&mut self, actor: [u8; 16], seen: &SharedVersion) -> Result<Self, SharedError> {
         let doc = guarded(|| self.doc.fork_at(&seen.0).ok()).ok_or(SharedError::Stored)?;
         let (doc, at) = (doc.with_actor(ActorId::from(actor)), self.at.clone());
-        Ok(Self { doc, at, shape: self.shape, stored: Vec::new(), string: StringCache::new() })
+        let (shape, string) = (self.shape, StringCache::new());
+        Ok(Self { doc, at, string, shape, stored: Vec::new(), is_verified: false })
     }
 
     /// Whether a version is part of its history.
@@ -381,13 +391,14 @@ impl Shared {
             return Err(SharedError::Edit);
         }
         self.string.clear();
+        self.is_verified = false;
         guarded(|| self.doc.apply_changes(changes).ok()).ok_or(SharedError::Edit)?;
         // A mark that ends before it begins would merge, but nothing could read the text again once
         // it is saved.
         if edits.iter().any(|(_, marks)| *marks) && stored::in_one_piece(&mut self.doc).is_none() {
             return Err(SharedError::Edit);
         }
-        stored::append(&mut self.stored, &mut self.doc, &edits);
+        stored::append(self, &edits);
         Ok(())
     }
 
@@ -471,7 +482,8 @@ impl Record {
                     return Err(SharedError::Below);
                 }
                 let plain = find(names.len());
-                Shared::of(plain.unwrap_or(&empty)).ok_or(SharedError::Other { wanted })?
+                let stored = converted(plain.unwrap_or(&empty));
+                recent::open(&stored.ok_or(SharedError::Other { wanted })?)?
             }
         };
         if shared.shape == shape { Ok(shared) } else { Err(SharedError::Other { wanted }) }

@@ -126,6 +126,7 @@ impl Text {
             return Err(SharedError::Long);
         }
         let seeks = splices.iter().map(|one| one.delete).fold(splices.len(), usize::saturating_add);
+        let splices = join_insertions(splices);
         self.0.string.prepare(splices.len());
         self.0.change(actor, (version, seeks), &|text| {
             splices.iter().try_for_each(|one| splice(text, one))
@@ -229,7 +230,21 @@ impl Record {
     }
 }
 
-fn splice(text: &mut Shared, splice: &Splice) -> Result<(), SharedError> {
+/// Joins insertions that continue each other, as typed characters do. Automerge makes the same
+/// operations for them, but seeks only once.
+fn join_insertions(splices: &[Splice]) -> Vec<Splice> {
+    let (mut joined, mut end) = (Vec::<Splice>::new(), None);
+    for one in splices {
+        match joined.last_mut() {
+            Some(last) if one.delete == 0 && end == Some(one.at) => last.insert += &one.insert,
+            _ => joined.push(one.clone()),
+        }
+        end = one.at.checked_add(one.insert.chars().count()).filter(|_| one.delete == 0);
+    }
+    joined
+}
+
+pub(crate) fn splice(text: &mut Shared, splice: &Splice) -> Result<(), SharedError> {
     let places = text.deleting(splice.at, splice.delete)?;
     text.string.splice(&text.doc, &text.at, splice);
     let done = text.doc.splice_text(&text.at, splice.at, places, &splice.insert);
@@ -526,6 +541,27 @@ mod tests {
     }
 
     proptest! {
+        /// A draft applies each splice separately.
+        #[test]
+        fn joining_insertions_does_not_change_an_edit(
+            keys in vec((0_usize..30, 0_usize..5, "[aä😀]{0,2}"), 1..12),
+        ) {
+            let mut text = Text::of("milk, eggs");
+            text.mark([1; 16], None, &[bold(0, 4)], MarkEnd::Grows).unwrap();
+            text.mark([1; 16], None, &[bold(6, 2)], MarkEnd::Stays).unwrap();
+            let (mut cursor, mut length, mut splices) = (4, 10, Vec::new());
+            for (jump, kind, insert) in keys {
+                let at = if jump <= length { jump } else { cursor };
+                let delete = usize::from(kind == 0 && at < length);
+                let added = insert.chars().count();
+                (cursor, length) = (at + added, length + added - delete);
+                splices.push(splice(at, delete, &insert));
+            }
+            let version = text.version();
+            let separate = text.draft([2; 16], &version, &splices).unwrap();
+            prop_assert_eq!(text.edit([2; 16], None, &splices).unwrap(), separate);
+        }
+
         /// Three devices write; each hears the others in another order, some of it late.
         #[test]
         fn whoever_heard_all_edits_has_one_text(

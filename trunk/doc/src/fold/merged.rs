@@ -3,7 +3,7 @@
 
 use super::find;
 use crate::record::Record;
-use crate::shared::{self, Shared, SharedError};
+use crate::shared::{self, SharedError};
 use rhizome_block::Gather;
 use rhizome_schema::Value;
 use std::collections::BTreeMap;
@@ -62,8 +62,8 @@ pub(super) fn is_adrift(record: &Record, at: &[String], edit: &[u8]) -> bool {
 
 /// Merges edits into a plain value.
 pub(super) fn begin(plain: &Value, edits: &[&[u8]]) -> Result<shared::Merged, SharedError> {
-    let begun = Shared::of(plain).ok_or(SharedError::Replaced)?;
-    shared::merge((begun.as_bytes(), plain), edits)
+    let stored = shared::converted(plain).ok_or(SharedError::Replaced)?;
+    shared::merge((&*stored, plain), edits)
 }
 
 pub(super) fn value_at<'r>(record: &'r Record, at: &[String]) -> Option<&'r Value> {

@@ -4,7 +4,7 @@
 //! Nothing but time depends on what is found here: it is what loading and merging would give.
 
 use super::{Shared, SharedError, stored};
-use rhizome_schema::Value;
+use rhizome_schema::{Value, binary};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -14,12 +14,17 @@ const KEPT_MAX: usize = 16;
 /// Most stored bytes of what is kept. In memory a text takes some ten times as much.
 const BYTES_MAX: usize = 4 << 20;
 
-static RECENT: Mutex<Recent> =
-    Mutex::new(Recent { texts: VecDeque::new(), edits: VecDeque::new() });
+static RECENT: Mutex<Recent> = Mutex::new(Recent {
+    texts: VecDeque::new(),
+    edits: VecDeque::new(),
+    conversions: VecDeque::new(),
+});
 
 struct Recent {
     texts: VecDeque<Shared>,
     edits: VecDeque<Edited>,
+    /// Stored bytes by the hash of the plain value that converts to them.
+    conversions: VecDeque<(blake3::Hash, Arc<[u8]>)>,
 }
 
 /// An edit, and what it made of a stored text.
@@ -42,6 +47,22 @@ impl From<&Shared> for Merged {
     fn from(text: &Shared) -> Self {
         Self { value: text.value(), stored: text.as_bytes().into() }
     }
+}
+
+/// The stored bytes that a plain string or array converts to. Opening it, its first edit, and that
+/// edit's dry run and fold all need them.
+pub(crate) fn converted(plain: &Value) -> Option<Arc<[u8]>> {
+    let mut encoded = Vec::new();
+    binary::put_value(&mut encoded, plain);
+    let key = blake3::hash(&encoded);
+    if let Some((_, stored)) = recent().conversions.iter().find(|(known, _)| *known == key) {
+        return Some(Arc::clone(stored));
+    }
+    let text = Shared::of(plain)?;
+    let stored = Arc::<[u8]>::from(text.as_bytes());
+    keep(text);
+    put(&mut recent().conversions, (key, Arc::clone(&stored)), |(_, stored)| stored.len());
+    Some(stored)
 }
 
 /// Opens a stored text.
@@ -93,7 +114,7 @@ pub(crate) fn merge(
 /// A stored text in one piece, if that is worth it and the text can be read.
 pub(crate) fn compacted(loose: &[u8]) -> Option<Arc<[u8]>> {
     let mut text = stored::is_loose(loose).then(|| open(loose).ok())??;
-    stored::save(&mut text.stored, &mut text.doc);
+    stored::save(&mut text);
     let saved = (text.as_bytes() != loose).then(|| text.as_bytes().into());
     keep(text);
     saved

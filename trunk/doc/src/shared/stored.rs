@@ -5,11 +5,11 @@
 //! of its compressor, and with when the text was saved.
 //!
 //! To save a text costs time in proportion to its whole history. So an edit is put behind what was
-//! saved last, as it came, until such edits are a quarter of it or the text is left alone
+//! saved last, as it came, until such edits exceed [`loose_bytes_max`] or the text is left alone
 //! ([`crate::Documents::compact`]). Drawn in `docs/format/document.md`.
 
-use super::{ENCODING, edit, guarded};
-use automerge::{AutoCommit, Change, LoadOptions};
+use super::{ENCODING, Shared, edit, guarded};
+use automerge::{AutoCommit, Change, LoadOptions, ReadDoc};
 use rhizome_block::SharedSort;
 
 /// Edits behind a saved text that are never worth saving it again while it is edited.
@@ -17,6 +17,9 @@ const LOOSE_BYTES: usize = 4 * 1024;
 
 /// The same where it is left alone: about two edits.
 const LOOSE_BYTES_AT_REST: usize = 256;
+
+/// Caps the allowance for a long history, because every write copies the trailing edits.
+const LOOSE_BYTES_FOR_HISTORY_MAX: usize = 256 * 1024;
 
 /// Bytes of an edit that saving does away with: its checksum, the hash of the one before it, names
 /// of actors and of columns. A keystroke has little else.
@@ -99,8 +102,9 @@ pub(super) fn in_one_piece(doc: &mut AutoCommit) -> Option<Vec<u8>> {
     guarded(|| Some(doc.save())).filter(|saved| load_changes(saved).is_some())
 }
 
-/// Adds edits that `doc` has merged.
-pub(super) fn append(stored: &mut Vec<u8>, doc: &mut AutoCommit, edits: &[edit::Taken<'_>]) {
+/// Stores edits that `text` has merged.
+pub(super) fn append(text: &mut Shared, edits: &[edit::Taken<'_>]) {
+    let Shared { stored, doc, .. } = &mut *text;
     let mut header = Header { heads: hash_heads(doc), ..Header::of(stored) };
     for (edit, marks) in edits {
         header.marked = header.marked.saturating_add(u32::from(*marks));
@@ -109,9 +113,24 @@ pub(super) fn append(stored: &mut Vec<u8>, doc: &mut AutoCommit, edits: &[edit::
     }
     stored[..Header::BYTES].copy_from_slice(&header.before(&[]));
     let (saved, loose) = parts(stored);
-    if loose > LOOSE_BYTES.max(saved / 4) {
-        save(stored, doc);
+    if loose > loose_bytes_max(doc, saved) {
+        save(text);
     }
+}
+
+/// The trailing bytes above which an edit compacts the text. Compaction takes time per operation,
+/// however well they compress, so each operation allows one byte. A long text then nearly always
+/// comes to rest first.
+fn loose_bytes_max(doc: &AutoCommit, saved: usize) -> usize {
+    let operations = usize::try_from(doc.stats().num_ops).unwrap_or(usize::MAX);
+    operations.clamp(LOOSE_BYTES, LOOSE_BYTES_FOR_HISTORY_MAX).max(saved / 4)
+}
+
+/// Whether the bytes are one saved Automerge document, without trailing edits.
+pub(super) fn is_compact(stored: &[u8]) -> bool {
+    const TYPE_AT: usize = Header::BYTES + 8;
+    const DOCUMENT_CHUNK: u8 = 0;
+    stored.get(TYPE_AT) == Some(&DOCUMENT_CHUNK) && parts(stored).1 == 0
 }
 
 /// Whether saving is worth it for a text that is left alone.
@@ -119,11 +138,20 @@ pub(crate) fn is_loose(stored: &[u8]) -> bool {
     parts(stored).1 > LOOSE_BYTES_AT_REST
 }
 
-/// Puts `doc` in one piece in the place of its changes, or leaves them as they came: devices save
+/// Puts `text` in one piece in the place of its changes, or leaves them as they came: devices save
 /// at different times, and all must be able to read what they have merged.
-pub(super) fn save(stored: &mut Vec<u8>, doc: &mut AutoCommit) {
-    if let Some(saved) = in_one_piece(doc) {
-        *stored = Header::of(stored).before(&saved);
+///
+/// Reloading the result is nearly all of the cost, so a verified text skips it.
+pub(super) fn save(text: &mut Shared) {
+    let saved = match text.is_verified {
+        true => guarded(|| Some(text.doc.save())),
+        false => in_one_piece(&mut text.doc),
+    };
+    text.is_verified = saved.is_some();
+    if let Some(saved) = saved {
+        #[cfg(test)]
+        assert!(load_changes(&saved).is_some(), "a verified text must load");
+        text.stored = Header::of(&text.stored).before(&saved);
     }
 }
 
@@ -167,3 +195,6 @@ fn first_chunk(changes: &[u8]) -> (usize, usize) {
     let loose = length.map_or(0, |length| rest.len().saturating_sub(length));
     (changes.len() - loose, loose)
 }
+
+#[cfg(test)]
+mod tests;

@@ -5,6 +5,7 @@
 
 use crate::Splice;
 use automerge::{AutoCommit, ObjId, ReadDoc};
+use rhizome_schema::Value;
 use std::sync::OnceLock;
 
 /// Each splice scans and moves the string, so rebuilding is cheaper for an edit with more.
@@ -19,6 +20,11 @@ pub(crate) struct StringCache(OnceLock<String>);
 impl StringCache {
     pub(super) const fn new() -> Self {
         Self(OnceLock::new())
+    }
+
+    /// The cache of a newly converted value.
+    pub(super) fn of(plain: &Value) -> Self {
+        if let Value::Text(string) = plain { Self(string.clone().into()) } else { Self::new() }
     }
 
     /// The string of the object `text` in `doc`.

@@ -1,8 +1,9 @@
 //! Well-formed edits with forged numbers, actors, dependencies and anchors.
 
+use crate::shared::{Shared, stored};
 use crate::{Mark, MarkEnd, Splice, Text};
 use automerge::legacy::{ElementId, Key, OpId};
-use automerge::{ActorId, Change, ChangeHash};
+use automerge::{ActorId, Change, ChangeHash, ReadDoc};
 use rhizome_schema::Value;
 use std::num::NonZeroU64;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -76,7 +77,21 @@ fn run(seed: u64) -> usize {
         let _ = reloaded.rewrite([9; 16], Some(earlier), "anew");
         versions.push(text.version());
     }
+    splice_and_compact(text.as_bytes(), random);
     rejected
+}
+
+/// Local splices keep a verified text loadable, even if its history has forged edits.
+fn splice_and_compact(bytes: &[u8], random: &mut Random) {
+    let mut text = Shared::from_bytes(bytes).unwrap();
+    for _ in 0..4 {
+        stored::save(&mut text);
+        assert_eq!(Shared::from_bytes(text.as_bytes()).unwrap().value(), text.value());
+        let length = text.doc.length(&text.at);
+        let at = random.below(length + 1);
+        let splice = Splice { at, delete: random.below(3).min(length - at), insert: "y".into() };
+        text.change(random.actor(), (None, 1), &|text| crate::text::splice(text, &splice)).unwrap();
+    }
 }
 
 #[test]
@@ -101,7 +116,7 @@ fn an_insertion_after_a_deletion_panics_in_automerge_and_is_rejected() {
         Change::from(change).raw_bytes().to_vec()
     });
     assert!(Text::of("abcd").merge(&forged).is_err());
-    let mut doc = crate::shared::Shared::of(&"abcd".into()).unwrap().doc;
+    let mut doc = Shared::of(&"abcd".into()).unwrap().doc;
     let apply = || doc.apply_changes([Change::from_bytes(forged).unwrap()]).is_ok();
     assert!(catch_unwind(AssertUnwindSafe(apply)).is_err());
 }

@@ -1,6 +1,6 @@
 //! Texts that nobody has edited for a while are saved in one piece ([`Documents::compact`]).
 //!
-//! Which wait for that is kept in memory alone: one that is forgotten stays up to a quarter larger
+//! Which wait for that is kept in memory alone: one that is forgotten keeps its trailing edits
 //! until it is edited again.
 
 use super::Ask;
