@@ -544,13 +544,14 @@ export class Pod {
     await this.#saving;
   }
 
-  /** Saves the index once nobody asks for anything: a page ends without a word. */
+  /** Compacts texts and saves the index at rest: a page ends without a word. */
   #rest() {
     if (this.#willRest || !this.#disk.savesIndex) return;
     this.#willRest = true;
     const turn = () => {
       const rest = this.#askedAt + REST_MS - performance.now();
       if (rest > 0) return later(turn, rest);
+      if (this.#build(0, true)) return later(turn);
       this.#willRest = false;
       return this.#saveIndex(true);
     };
@@ -575,10 +576,10 @@ export class Pod {
   }
 
   /** Builds for as long as the last request took, `most` milliseconds at most; `true`: there is more. */
-  #build(most) {
+  #build(most, rests) {
     const until = performance.now() + Math.min(this.#askedMs, most);
     try {
-      while (this.#replica?.idle()) if (performance.now() >= until) return true;
+      while (this.#replica?.idle(rests)) if (performance.now() >= until) return true;
     } catch {
       // Whoever writes next is told that the disk refuses; queries go on without the index.
     }

@@ -412,9 +412,12 @@ impl HostReplica {
         self.lock().presence_revision()
     }
 
-    /// Does a little of what can wait; `true`: there is more.
-    pub fn idle(&mut self) -> std::result::Result<bool, JsValue> {
-        self.with(|replica, clock| replica.idle(clock))
+    /// Does a little of what can wait: compaction if the app `rests`, else indexing. `true`: there
+    /// is more.
+    pub fn idle(&mut self, rests: bool) -> std::result::Result<bool, JsValue> {
+        self.with(
+            |replica, clock| if rests { replica.compact_next(clock) } else { replica.idle(clock) },
+        )
     }
 }
 

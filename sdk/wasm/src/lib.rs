@@ -9,6 +9,7 @@
 mod account;
 mod attachments;
 mod browser;
+mod compaction;
 mod context;
 mod damage;
 mod device;

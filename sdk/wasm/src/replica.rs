@@ -2,6 +2,7 @@
 
 use crate::account::Account;
 use crate::attachments::Transfers;
+use crate::compaction::Compaction;
 use crate::damage::Damage;
 use crate::durability::Here;
 use crate::index::SavedIndex;
@@ -85,6 +86,7 @@ pub struct Replica {
     pub(crate) account: Account,
     pub(crate) spaces: Spaces,
     pub(crate) indexing: Indexing,
+    pub(crate) compaction: Compaction,
     pub(crate) links: Links,
     pub(crate) transfers: Transfers,
     /// How often somebody of this identity was caught lying.
@@ -152,6 +154,7 @@ impl Replica {
             account: Account::new(file.kit),
             spaces: Spaces::default(),
             indexing,
+            compaction: Compaction::default(),
             links: Links::default(),
             transfers: Transfers::default(),
             alarms: 0,
@@ -245,6 +248,7 @@ impl Replica {
             Ok(done) => {
                 let is_alarm = |effect: &&Effect| matches!(effect, Effect::Alarm(_));
                 self.alarms += done.effects.iter().filter(is_alarm).count() as u64;
+                self.compaction.note(&done.changes);
                 self.links.perform(&done.effects);
                 self.spaces.observe(self.engine.replica(), &done);
                 let here = Here { index: &self.index, replica: self.engine.replica() };

@@ -1,5 +1,6 @@
 //! A replica on a disk in memory, asked as JavaScript asks it.
 
+mod compaction;
 mod dry_run;
 mod forged_edit;
 mod futures;
