@@ -16,10 +16,12 @@ const READS = 1_000;
 const BATCH = 500;
 const LETTERS = 100_000;
 const KEYS = 100;
+// Enough to include a compaction.
+const KEYSTROKES = 1_200;
 
 const folder = mkdtempSync(join(tmpdir(), 'rhizome-bench-'));
 
-/** Prints p50, p99 and rate of something that is done `count` times. */
+/** Prints p50, p99 and rate of something that is done `count` times. Returns the times in order. */
 async function measure(what, count, act) {
   const times = [];
   for (let n = 0; n < count; n += 1) {
@@ -28,9 +30,10 @@ async function measure(what, count, act) {
     times.push(performance.now() - begun);
   }
   const rate = (count * 1_000) / times.reduce((all, one) => all + one, 0);
-  times.sort((one, other) => one - other);
-  const [p50, p99] = [0.5, 0.99].map((part) => times[Math.floor(part * count)].toFixed(3));
+  const sorted = times.toSorted((one, other) => one - other);
+  const [p50, p99] = [0.5, 0.99].map((part) => sorted[Math.floor(part * count)].toFixed(3));
   console.log(`${what.padEnd(44)} p50 ${p50} ms   p99 ${p99} ms   ${rate.toFixed(0)}/s`);
+  return times;
 }
 
 const file = openSync(join(folder, 'floor'), 'w');
@@ -69,10 +72,17 @@ await measure('filter, sort, limit 10', READS, page);
 await notes.doc('long').set({ body: 'ten words '.repeat(LETTERS / 10) });
 const text = await notes.doc('long').text('body');
 // As a text field does: it edits, and asks what others did.
-await measure(`keystroke in ${LETTERS.toLocaleString('en')} characters`, KEYS, async (n) => {
+const typed = await measure(`keystroke in ${LETTERS.toLocaleString('en')} characters`, KEYSTROKES, async (n) => {
   await text.splice(LETTERS / 2 + n, 0, 'a');
   await text.refresh();
 });
+for (const count of [KEYS, KEYSTROKES]) {
+  const sorted = typed.slice(0, count).sort((one, other) => one - other);
+  const slowest = sorted.at(-1);
+  const ratio = (slowest / sorted[count / 2]).toFixed(1);
+  const which = `number ${typed.indexOf(slowest) + 1}, ${slowest.toFixed(1)} ms`;
+  console.log(`${`slowest of ${count} / median (goal: 30)`.padEnd(44)} ${ratio}   ${which}`);
+}
 await rhizome.close();
 
 const instance = () => firestore.initializeFirestore({ options: {} }, { localCache: firestore.memoryLocalCache() });

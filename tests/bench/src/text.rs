@@ -43,6 +43,13 @@ pub async fn run(run: &Run) -> Outcome<()> {
     let [p50, p99] = typed.cells();
     table.row(vec!["all edits".to_owned(), time(typed.took), time(plain.typed)]);
     table.row(vec!["per write, p50 and p99".to_owned(), format!("{p50}, {p99}"), String::new()]);
+    for (name, one, other) in [
+        ("all edits / Automerge (goal: 2.5)", typed.took, plain.typed),
+        ("p99 / p50 (goal: 3)", typed.percentile(0.99), typed.percentile(0.5)),
+    ] {
+        let ratio = format!("{:.2}", one.div_duration_f64(other));
+        table.row(vec![name.to_owned(), ratio, String::new()]);
+    }
 
     stored(&writer, &plain, &mut table).await?;
 
