@@ -91,12 +91,13 @@ impl NetConfig {
     pub(crate) fn transport(&self, keep_alive: Option<Duration>) -> Arc<quinn::TransportConfig> {
         let mut path_discovery = quinn::MtuDiscoveryConfig::default();
         path_discovery.upper_bound(self.datagram_bytes_max);
+        let controllers = ShortQueues { receive_window_bytes: self.link_window_bytes };
         let mut transport = quinn::TransportConfig::default();
         transport
             .max_idle_timeout(quinn::IdleTimeout::try_from(self.idle_timeout).ok())
             .keep_alive_interval(keep_alive)
             .initial_rtt(INITIAL_ROUND_TRIP)
-            .congestion_controller_factory(Arc::new(ShortQueues))
+            .congestion_controller_factory(Arc::new(controllers))
             .mtu_discovery_config(Some(path_discovery))
             .max_concurrent_bidi_streams(self.streams_max.into())
             .max_concurrent_uni_streams(0u32.into())

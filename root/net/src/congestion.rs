@@ -5,6 +5,7 @@
 //! they are too late, and so would everything else that the household sends. By Little's law, what
 //! is under way takes as long as the line needs to carry it: that is what is bounded here.
 
+use crate::probe::Prober;
 use quinn::congestion::{Controller, ControllerFactory, CubicConfig};
 use quinn_proto::RttEstimator;
 use std::any::Any;
@@ -16,18 +17,32 @@ use std::time::{Duration, Instant};
 const QUEUED_MAX: Duration = Duration::from_millis(300);
 
 /// Makes a [`ShortQueue`] for each link.
-pub(crate) struct ShortQueues;
+pub(crate) struct ShortQueues {
+    pub(crate) receive_window_bytes: u32,
+}
 
 impl ControllerFactory for ShortQueues {
     fn build(self: Arc<Self>, now: Instant, mtu: u16) -> Box<dyn Controller> {
         let cubic = Arc::new(CubicConfig::default()).build(now, mtu);
-        Box::new(ShortQueue { cubic, carried: Carried { bytes: 0.0, at: now } })
+        let carried = Carried { bytes: 0.0, at: now };
+        let prober = Arc::new(Prober::new(self.receive_window_bytes));
+        Box::new(ShortQueue { cubic, carried, prober, in_flight_bytes: 0, mtu })
     }
+}
+
+/// The prober of a connection's current path.
+pub(crate) fn prober_of(connection: &quinn::Connection) -> Arc<Prober> {
+    let controller = connection.congestion_state().into_any().downcast::<ShortQueue>();
+    controller.expect("every connection uses this controller").prober
 }
 
 struct ShortQueue {
     cubic: Box<dyn Controller>,
     carried: Carried,
+    prober: Arc<Prober>,
+    /// An upper bound, corrected by each acknowledgement.
+    in_flight_bytes: u64,
+    mtu: u16,
 }
 
 /// The bytes that were acknowledged, fading with their age: at a steady rate, those of one `span`.
@@ -52,6 +67,15 @@ impl ShortQueue {
 }
 
 impl Controller for ShortQueue {
+    fn on_sent(&mut self, _: Instant, bytes: u64, _: u64) {
+        self.in_flight_bytes += bytes;
+        self.prober.note_sent();
+    }
+
+    fn on_end_acks(&mut self, _: Instant, in_flight_bytes: u64, _: bool, _: Option<u64>) {
+        self.in_flight_bytes = in_flight_bytes;
+    }
+
     fn on_ack(&mut self, now: Instant, sent: Instant, bytes: u64, idle: bool, rtt: &RttEstimator) {
         // A window that is not used was not tried, and must not grow.
         let is_unused = idle || self.bound() < self.cubic.window();
@@ -64,11 +88,15 @@ impl Controller for ShortQueue {
     }
 
     fn on_mtu_update(&mut self, mtu: u16) {
+        self.mtu = mtu;
         self.cubic.on_mtu_update(mtu);
     }
 
     fn window(&self) -> u64 {
-        self.cubic.window().min(self.bound())
+        let window = self.cubic.window().min(self.bound());
+        // One packet for the probe, and one for an MTU probe, which `on_sent` does not report.
+        let with_probe = self.in_flight_bytes + 2 * u64::from(self.mtu);
+        if self.prober.is_due() { window.max(with_probe) } else { window }
     }
 
     fn initial_window(&self) -> u64 {
@@ -76,7 +104,7 @@ impl Controller for ShortQueue {
     }
 
     fn clone_box(&self) -> Box<dyn Controller> {
-        Box::new(Self { cubic: self.cubic.clone_box(), carried: self.carried })
+        Box::new(Self { cubic: self.cubic.clone_box(), prober: Arc::clone(&self.prober), ..*self })
     }
 
     fn into_any(self: Box<Self>) -> Box<dyn Any> {

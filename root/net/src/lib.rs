@@ -19,6 +19,7 @@ pub mod http;
 mod lan;
 mod link;
 mod meter;
+mod probe;
 mod reset;
 mod tls;
 mod tunnel;

@@ -7,6 +7,7 @@ mod splice;
 
 use crate::frame::{FrameError, FrameReceiver, FrameSender};
 use crate::meter::{Meter, Pacer, Usage};
+use crate::probe;
 use crate::tunnel::TunnelUrl;
 use quinn::{ConnectionError, VarInt};
 use rhizome_identity::DeviceId;
@@ -102,6 +103,8 @@ struct Inner {
     /// How many acknowledgements had come when it stalled last.
     stalled_at: AtomicU64,
     meter: OnceLock<Arc<dyn Meter>>,
+    /// The code with which this side closed it.
+    close_code: OnceLock<u32>,
 }
 
 impl Link {
@@ -123,6 +126,7 @@ impl Link {
                 arriving,
                 stalled_at,
                 meter: OnceLock::new(),
+                close_code: OnceLock::new(),
             }),
         }
     }
@@ -202,6 +206,7 @@ impl Link {
     pub fn close(&self, code: u32, reason: &str) {
         // quinn would forget why it ended, which somebody may be about to ask.
         if self.ended().is_none() {
+            self.inner.close_code.get_or_init(|| code);
             self.inner.connection.close(VarInt::from_u32(code), reason.as_bytes());
         }
     }
@@ -215,6 +220,16 @@ impl Link {
     #[must_use]
     pub fn ended(&self) -> Option<LinkError> {
         self.inner.connection.close_reason().map(Into::into)
+    }
+
+    /// The code with which either side closed the link. `None` if it is open or has failed.
+    #[must_use]
+    pub fn close_code(&self) -> Option<u64> {
+        match self.ended()? {
+            LinkError::ClosedHere => self.inner.close_code.get().copied().map(u64::from),
+            LinkError::ClosedByPeer { code, .. } => Some(code),
+            _ => None,
+        }
     }
 
     /// Waits until the link stalls anew: the peer has acknowledged nothing for some seconds, though
@@ -244,12 +259,24 @@ impl Link {
         self.inner.stalled_at.load(Ordering::Relaxed) == self.exchanged().1
     }
 
-    /// How many frames were sent that want an acknowledgement, and how many of those came.
+    /// Probes the peer whenever acknowledgements are overdue, so that data flows soon after an
+    /// outage. Runs until the link ends, or returns at once for a tunnel, which loses no packets.
+    pub async fn probe_outages(&self) {
+        if self.inner.carrier == Carrier::Udp {
+            tokio::select! {
+                () = probe::run(&self.inner.connection) => {}
+                _ = self.closed() => {}
+            }
+        }
+    }
+
+    #[cfg(test)]
+    pub(crate) fn stats(&self) -> quinn::ConnectionStats {
+        self.inner.connection.stats()
+    }
+
     fn exchanged(&self) -> (u64, u64) {
-        let stats = self.inner.connection.stats();
-        // What stays unacknowledged is asked after by either of the last two.
-        let sent = &stats.frame_tx;
-        (sent.stream + sent.ping + sent.immediate_ack, stats.frame_rx.acks)
+        probe::exchanged(&self.inner.connection)
     }
 
     /// The current estimate of a round trip.

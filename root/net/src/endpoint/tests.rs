@@ -413,6 +413,37 @@ async fn a_link_survives_a_short_cut_and_ends_cleanly_in_a_long_one() {
 }
 
 #[tokio::test]
+async fn probes_pass_a_full_congestion_window_and_keep_the_link() {
+    let mut cable = None;
+    let laid = &mut cable;
+    let Pair { dialled, accepted, server: _server, client: _client } =
+        pair_over(NetConfig::default(), async |to| {
+            let cable = Cable::lay("127.0.0.1:0".parse().unwrap(), to).await.unwrap();
+            laid.insert(cable).local_addr()
+        })
+        .await;
+    let cable = cable.unwrap();
+    let outage = async {
+        cable.cut();
+        let (mut send, _receive) = dialled.open(1).await.unwrap();
+        send.send(&vec![7; 200_000]).await.unwrap();
+        while dialled.stats().frame_tx.max_data < 5 {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        cable.mend();
+        let (_, _back, mut received) = accepted.accept_stream().await.unwrap();
+        received.receive().await.unwrap().unwrap().len()
+    };
+    tokio::select! {
+        () = dialled.probe_outages() => panic!("the link ended"),
+        bytes = outage => assert_eq!(bytes, 200_000),
+    }
+    assert_eq!(dialled.close_code(), None);
+    dialled.close(2, "done");
+    assert_eq!(dialled.close_code(), Some(2));
+}
+
+#[tokio::test]
 async fn a_link_survives_a_move_to_another_network() {
     let Pair { dialled, accepted, server: _server, client } = pair().await;
     let before = accepted.remote_addr();
