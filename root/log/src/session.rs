@@ -8,7 +8,7 @@
 //!
 //! Whatever is said next waits behind what is under way, a removal too. So the bytes of each log
 //! that this device writes are bounded by what the peer has taken in the last seconds. Those of
-//! others are not: a peer that has enough of them asks no more if their author then fails it.
+//! others are bounded only until the peer first responds, which lets it choose one source.
 //!
 //! Where several peers hold the same news, each would send it. So a peer that got a run from
 //! somebody else already says that it has enough of that log; from then on it is only told of new
@@ -84,7 +84,7 @@ pub enum SessionEffect {
 pub struct Session {
     /// This device, whose logs are paced.
     me: Option<DeviceId>,
-    /// Those of them that are not: the peer may hold another branch.
+    /// Own logs of which the peer may hold another branch, and relayed logs that it responded to.
     unpaced: BTreeSet<LogId>,
     ours: BTreeMap<LogId, u64>,
     theirs: BTreeMap<LogId, u64>,
@@ -120,6 +120,7 @@ impl Session {
 
     /// Takes one input and returns what must happen because of it, in this order.
     pub fn step(&mut self, input: SessionInput) -> Vec<SessionEffect> {
+        let mut repeated = None;
         match input {
             SessionInput::OursMoved(heads) => {
                 for (log, seq) in heads {
@@ -149,14 +150,17 @@ impl Session {
                 if !self.knows(&log) => {}
             SessionInput::Refused(log) => {
                 self.refused.insert(log);
+                self.end_first_window(log);
             }
             SessionInput::Enough(log) => {
                 self.lazy.insert(log);
+                repeated = self.repeat_head(log);
             }
             SessionInput::Wanted { log, after } => {
                 self.lazy.remove(&log);
                 self.refused.remove(&log);
                 self.shipped.insert(log, after);
+                self.end_first_window(log);
                 // It may have held another branch of a forked log, and want this one. It answers
                 // what both share with its own head, so where they part must be under way by then.
                 if after < self.theirs(&log) {
@@ -165,13 +169,36 @@ impl Session {
                 self.theirs.entry(log).and_modify(|held| *held = after.min(*held));
             }
         }
+        self.forget_acknowledged();
+        repeated.into_iter().chain(self.announcement()).chain(self.next_run()).collect()
+    }
+
+    fn forget_acknowledged(&mut self) {
         let (theirs, shipped) = (&self.theirs, &self.shipped);
         self.sent.retain(|Sent { log, to, bytes }| {
             let is_taken = seq_of(theirs, log) >= *to;
             self.taken = self.taken.saturating_add(if is_taken { *bytes } else { 0 });
+            if is_taken && is_relayed(self.me, log) {
+                self.unpaced.insert(*log);
+            }
             !is_taken && !self.refused.contains(log) && *to <= seq_of(shipped, log)
         });
-        self.announcement().into_iter().chain(self.next_run()).collect()
+    }
+
+    /// Gives a relayed log the full window. Returns whether it was still limited.
+    fn end_first_window(&mut self, log: LogId) -> bool {
+        is_relayed(self.me, &log) && self.unpaced.insert(log)
+    }
+
+    /// Announces a head twice if the peer stops a relayed log within its first window. A peer that
+    /// cannot time out its other source then requests the rest, which that source may never send.
+    fn repeat_head(&mut self, log: LogId) -> Option<SessionEffect> {
+        let ours = seq_of(&self.ours, &log);
+        let has_more = self.theirs(&log).max(seq_of(&self.shipped, &log)) < ours;
+        (self.end_first_window(log) && has_more).then(|| {
+            self.untold.insert(log);
+            SessionEffect::Announce(vec![(log, ours)])
+        })
     }
 
     /// The peer is heard at this time, in milliseconds by any clock.
@@ -220,10 +247,11 @@ impl Session {
         if self.under_way() >= EVENTS_UNDER_WAY_MAX || bytes >= BYTES_UNDER_WAY_MAX {
             return None;
         }
-        let window = self.taken.saturating_add(BYTES_UNDER_WAY_MIN);
         let has_room = |log: &LogId| {
             let runs = self.sent.iter().filter(|sent| sent.log == *log);
-            let is_paced = self.me == Some(log.author) && !self.unpaced.contains(log);
+            let earned = if is_relayed(self.me, log) { 0 } else { self.taken };
+            let window = earned.saturating_add(BYTES_UNDER_WAY_MIN);
+            let is_paced = self.me.is_some() && !self.unpaced.contains(log);
             !is_paced || bytes < window || runs.map(|sent| sent.bytes).sum::<usize>() < window
         };
         let waits = |log: &LogId| self.lazy.contains(log) || self.refused.contains(log);
@@ -248,6 +276,10 @@ impl Session {
             .map(|(log, shipped)| shipped.saturating_sub(seq_of(&self.theirs, log)))
             .fold(0, u64::saturating_add)
     }
+}
+
+fn is_relayed(me: Option<DeviceId>, log: &LogId) -> bool {
+    me.is_some_and(|me| me != log.author)
 }
 
 fn seq_of(heads: &BTreeMap<LogId, u64>, log: &LogId) -> u64 {
@@ -393,11 +425,22 @@ mod tests {
     }
 
     #[test]
-    fn the_log_of_another_device_is_not_paced() {
-        let mut session = Session::of(log(2).author);
-        session.step(SessionInput::OursMoved(vec![(log(1), 9)]));
-        let next = session.step(SessionInput::Shipped { log: log(1), to: 5, bytes: 2 << 20 });
-        assert_eq!(next, [SessionEffect::Ship { log: log(1), after: 5 }]);
+    fn a_relayed_log_is_paced_until_the_peer_responds() {
+        let mut paced = Session::of(log(2).author);
+        paced.step(SessionInput::OursMoved(vec![(log(1), 9)]));
+        let shipped = |to| SessionInput::Shipped { log: log(1), to, bytes: 2 << 20 };
+        let next = |after| [SessionEffect::Ship { log: log(1), after }];
+        assert_eq!(paced.step(shipped(5)), []);
+        let wanted = SessionInput::Wanted { log: log(1), after: 5 };
+        for response in [SessionInput::TheirsMoved(vec![(log(1), 5)]), wanted] {
+            let mut session = paced.clone();
+            assert_eq!(session.step(response), next(5));
+            assert_eq!(session.step(shipped(6)), next(6));
+            assert_eq!(session.step(shipped(7)), next(7));
+        }
+        let head = SessionEffect::Announce(vec![(log(1), 9)]);
+        assert_eq!(paced.step(SessionInput::Enough(log(1))), [head.clone(), head]);
+        assert_eq!(paced.step(SessionInput::Enough(log(1))), []);
     }
 
     #[test]

@@ -77,6 +77,11 @@ pub enum Input {
     PeerDown(DeviceId),
     /// Nothing gets through to it. The connection may still go on.
     PeerStalled(DeviceId),
+    /// The driver promises [`Input::TimerFired`] until the replica is reopened. Without a timer,
+    /// the replica cannot wait for one source, and may download data from several.
+    TimerStarted,
+    /// [`crate::TIMER_INTERVAL_MS`] have passed since [`crate::Replica::needs_timer`] held.
+    TimerFired,
     /// The driver had no room for events that a peer sent, and takes none until it opens anew.
     NoRoom,
     /// The peer said something.

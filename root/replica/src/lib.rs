@@ -91,6 +91,7 @@ pub use order::slices::{SLICE_BYTES, slice_bytes};
 pub use packed::{
     PackedRef, Placement, base_blocks, block_location, live_in_pack, lost_in_packs, visit_blocks,
 };
+pub use peers::backlogs::TIMER_INTERVAL_MS;
 pub use peers::message::{
     ControlHead, Hello, MESSAGE_BYTES_MAX, Message, MessageError, MessageKind, Part,
 };

@@ -8,6 +8,7 @@
 //! - `message`: the messages between two replicas
 //! - `hello`: the handshake
 //! - `log_sources`: which peer sends which log, so that each event arrives once
+//! - `backlogs`: one source for a long backlog
 //! - `offers`: which pin sets a peer is offered, and when
 //! - `older_peers`: a flat manifest for a peer that cannot read trees
 //! - `outdated`: devices that cannot enforce write rules
@@ -15,6 +16,7 @@
 //! - `support`: which optional formats each device can read
 //! - `verified_run`: runs that the driver verified on another thread
 
+pub(crate) mod backlogs;
 pub(crate) mod hello;
 pub(crate) mod log_sources;
 pub(crate) mod message;
@@ -29,6 +31,7 @@ use crate::checkpoints::bootstrap::send_base;
 use crate::equivocation::forked_order::request_order_from;
 use crate::logs::read::pack_order_of_one_set;
 use crate::order::{ENTRIES_MAX, Role};
+use crate::peers::backlogs::{Backlog, Standby};
 use crate::peers::offers::Offers;
 use crate::peers::older_peers::Probe;
 use crate::peers::support::Support;
@@ -112,6 +115,10 @@ pub(crate) struct Peer {
     pub enough: BTreeSet<LogId>,
     /// Heads of those that it told and that are not here yet.
     pub promised: BTreeMap<LogId, u64>,
+    /// The backlogs that it is the source of.
+    pub backlogs: Vec<Backlog>,
+    /// The backlogs that it holds and another peer is the source of.
+    pub standby: Vec<Standby>,
     /// It was shown control records that lost.
     pub losing_records_sent: bool,
     /// It was shown where the journal begins here.
@@ -147,6 +154,8 @@ impl Peer {
             order_announced: 0,
             enough: BTreeSet::new(),
             promised: BTreeMap::new(),
+            backlogs: Vec::new(),
+            standby: Vec::new(),
             control: None,
             control_end: None,
             kept: BTreeSet::new(),
@@ -187,6 +196,8 @@ pub(crate) struct Peers {
     retry_after_control: BTreeSet<DeviceId>,
     /// The disk is full, so the driver refuses events from peers.
     is_disk_full: bool,
+    /// The driver has stepped [`crate::Input::TimerStarted`].
+    has_timer: bool,
 }
 
 impl Peers {
@@ -200,6 +211,7 @@ impl Peers {
             left_behind: BTreeMap::new(),
             retry_after_control: BTreeSet::new(),
             is_disk_full: false,
+            has_timer: false,
         })
     }
 
@@ -519,6 +531,15 @@ impl Peers {
         }
         let held = logs.ids().map(|log| (*log, peer.session.theirs(log)));
         self.last_heads.insert(device, held.gather());
+    }
+
+    pub(crate) fn events_shared_with(&self, logs: &Logs, device: &DeviceId) -> u64 {
+        let theirs = |log: &LogId| match self.last_heads.get(device) {
+            Some(heads) => heads.get(log).copied(),
+            None => self.peers.get(device).map(|peer| peer.session.theirs(log)),
+        };
+        let shared = logs.ids().filter_map(|log| Some(theirs(log)?.min(logs.held(log))));
+        shared.fold(0, u64::saturating_add)
     }
 
     /// The announced heads of disconnected members.

@@ -127,6 +127,12 @@ impl Replica {
                 peers.note_stalled(logs, transfers, device, io.effects);
                 transfers.requests().note_gone(members, peers, device, io.effects);
             }
+            Input::TimerStarted => peers.start_timer(),
+            Input::TimerFired if peers.has_timer() => {
+                peers.tick_backlogs();
+                transfers.tick_holders(peers, io.effects);
+            }
+            Input::TimerFired => {}
             Input::NoRoom => peers.note_disk_full(members, order, io.effects),
             Input::EndRepair => damage.end_repair(batch, io)?,
             Input::Seal(seen, state) => seals.seal_state(keys, members, batch, seen, state),

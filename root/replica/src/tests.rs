@@ -1,6 +1,7 @@
 //! A few replicas in one thread: the machine as a driver sees it, without disks and sockets.
 
 mod admin_browsers;
+mod backlogs;
 mod batches;
 mod bring_back;
 mod cache;

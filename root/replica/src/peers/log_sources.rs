@@ -69,8 +69,9 @@ impl Peers {
             return Ok(false);
         }
         let signed = logs.signed(&log);
-        let brought =
-            self.has_other_source(&log, &from) && !self.is_ahead_of_source(logs, &log, &from);
+        let brought = self.has_other_source(&log, &from)
+            && !self.is_ahead_of_source(logs, &log, &from)
+            && !self.active_backlogs().any(|active| active == log);
         if let Some(peer) = self.peers.get_mut(&from) {
             if brought && peer.enough.insert(log) {
                 io.send(from, Message::Enough { log });

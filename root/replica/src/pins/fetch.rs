@@ -2,10 +2,11 @@
 //!
 //! Nothing that was asked for can be called off, so each block is asked of one holder: a phone that
 //! reaches the laptop and the cloud peer would otherwise download every picture twice. But that
-//! one may sit behind a slow line. So a holder that has nothing to do races it for a set, and goes
-//! on with the next for as long as it wins by far. Where our own line is the narrow one it
-//! does not.
+//! one may sit behind a slow line. Once it has delivered nothing for 2 s (at once, if the driver
+//! has no timer), an idle holder races it for a set, and goes on with the next for as long as it
+//! wins by far. Where our own line is the narrow one it does not.
 
+use crate::peers::backlogs::IDLE_TICKS_MAX;
 use crate::pins::store_block;
 use crate::{
     Access, Batch, Checkpoints, Effect, JournalBase, Listing, ManifestNode, Message, Peers, Result,
@@ -114,6 +115,11 @@ impl Fetch {
         !self.is_doubtful && self.asked.get(holder).is_some_and(|own| !own.is_empty())
     }
 
+    /// The holders that owe blocks which another holder could send.
+    fn contested(&self) -> impl Iterator<Item = &DeviceId> {
+        self.asked.keys().filter(|holder| self.asked.len() > 1 && self.awaits(holder))
+    }
+
     /// The next blocks to request from a holder, once half of its outstanding ones have arrived. If
     /// all are requested, it gets those of other holders, if it `races` them or they seem stalled.
     fn next(&mut self, holder: &DeviceId, at_once: usize, races: bool) -> Vec<Cid> {
@@ -141,11 +147,13 @@ pub(crate) struct Pace {
     lead_bytes: i64,
     /// When a batch first ended with that below zero.
     behind_since_ms: Option<u64>,
+    /// Timer ticks for which it has owed contested blocks, since it last sent any.
+    idle_ticks: u32,
 }
 
 impl Pace {
     pub(crate) const FIRST: Self =
-        Self { at_once: BLOCKS_FIRST, lead_bytes: 0, behind_since_ms: None };
+        Self { at_once: BLOCKS_FIRST, lead_bytes: 0, behind_since_ms: None, idle_ticks: 0 };
 
     fn gain(&mut self, bytes: i64) {
         self.lead_bytes = (self.lead_bytes + bytes).clamp(-LEAD_BYTES_MAX, LEAD_BYTES_MAX);
@@ -167,7 +175,26 @@ impl Pace {
     }
 }
 
+/// Whether other holders may race this one.
+fn is_overdue(peers: &Peers, holder: &DeviceId) -> bool {
+    peers.get(holder).is_none_or(|peer| peer.pace.idle_ticks >= IDLE_TICKS_MAX)
+}
+
 impl Transfers {
+    pub(crate) fn needs_timer(&self, peers: &Peers) -> bool {
+        self.fetching.values().flat_map(Fetch::contested).any(|holder| !is_overdue(peers, holder))
+    }
+
+    /// Counts a timer tick, and starts races against the holders that are overdue.
+    pub(crate) fn tick_holders(&mut self, peers: &mut Peers, effects: &mut Vec<Effect>) {
+        for (device, pace) in peers.paces_mut() {
+            if self.fetching.values().flat_map(Fetch::contested).any(|holder| holder == device) {
+                pace.idle_ticks = pace.idle_ticks.saturating_add(1);
+            }
+        }
+        self.ask_all_for_blocks(peers, effects);
+    }
+
     /// The manifests of the sets that are being fetched.
     pub(crate) fn incoming_manifests(&self) -> impl Iterator<Item = &[u8]> {
         self.fetching.values().map(|fetch| &fetch.manifest[..])
@@ -237,6 +264,9 @@ impl Transfers {
             if device == from {
                 pace.widen(came);
                 pace.gain(bytes);
+                if !came.is_empty() {
+                    pace.idle_ticks = 0;
+                }
             } else if self.fetching.values().any(|fetch| fetch.awaits(device)) {
                 pace.gain(-QUICKER * bytes);
             }
@@ -330,7 +360,10 @@ impl Transfers {
         let next = |fetch: &mut Fetch| fetch.next(&device, pace.at_once, false);
         let mut cids: Vec<Cid> = self.fetching.values_mut().flat_map(next).collect();
         if pace.lead_bytes >= 0 && !self.fetching.values().any(|fetch| fetch.awaits(&device)) {
-            let race = |fetch: &mut Fetch| fetch.next(&device, pace.at_once, true);
+            let race = |fetch: &mut Fetch| {
+                let races = !peers.has_timer() || fetch.contested().any(|it| is_overdue(peers, it));
+                fetch.next(&device, pace.at_once, races)
+            };
             let raced = self.fetching.values_mut().map(race).find(|cids| !cids.is_empty());
             cids.extend(raced.unwrap_or_default());
         }

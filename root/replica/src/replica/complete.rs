@@ -191,6 +191,7 @@ impl Replica {
         self.releases.relist_survivors(&self.members, &mut self.batch, io.access)?;
         self.logs.sign_staged(&self.keys, &mut self.batch);
         self.sequence_staged(io)?;
+        self.peers.review_backlogs(&self.logs, &self.forks, io)?;
         self.transfers.review_holders(&mut self.peers, tick.now_ms, io.effects);
         self.batch.start_append(io.effects);
         Ok(())

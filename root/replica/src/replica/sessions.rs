@@ -8,6 +8,7 @@ use crate::damage::repair::send_copies;
 use crate::equivocation::forked_log::{fork_in, send_unsequenced_heads};
 use crate::logs::read::pack_order;
 use crate::logs::write::BATCH_EVENTS_MAX;
+use crate::peers::backlogs::is_full_run;
 use crate::peers::hello::send_hello;
 use crate::peers::offers::NAMES_MAX;
 use crate::peers::support::{Statement, VERSION};
@@ -182,9 +183,13 @@ impl Replica {
         if !self.forks.is_known(&log) && !is_forged {
             self.logs.note_forgotten(&heads, Some(&run.signature));
         }
+        let held = self.logs.held(&log);
+        let is_full = is_full_run(&run, held);
         if !self.peers.has_already(&self.logs, io, device, log, head)? {
             self.take_run(io, device, (run, contents))?;
         }
+        self.peers.note_run(device, log, is_full && self.logs.held(&log) > held);
+        self.peers.review_backlogs(&self.logs, &self.forks, io)?;
         if self.forks.is_known(&log)
             && self.logs.event_id(io.access, &log, head.seq)? != Some(head.id)
         {
@@ -375,6 +380,7 @@ impl Replica {
         self.releases.announce_releases(&self.members, &self.peers, device, io.effects);
         self.peers.ship_order(&self.keys, &self.members, &self.order, io, device)?;
         self.heads_moved(io, device, heads)?;
+        self.peers.review_backlogs(&self.logs, &self.forks, io)?;
         // Repeat our heads: they may have moved since our hello, and acknowledge the peer's events.
         self.session_step(io, device, SessionInput::OursMoved(ours))?;
         self.transfers.want_again(&self.peers, device, io.effects);
@@ -397,6 +403,19 @@ impl Replica {
         let Self { members, logs, order, peers, forks, damage, .. } = self;
         damage.settle_missing_tail(members, logs, order, peers, forks, io.access);
         Ok(())
+    }
+
+    /// Whether a download waits for [`crate::Input::TimerFired`].
+    #[must_use]
+    pub fn needs_timer(&self) -> bool {
+        self.peers.has_timer()
+            && (self.peers.needs_timer() || self.transfers.needs_timer(&self.peers))
+    }
+
+    /// How many events this replica and `device` both hold, as of their latest session.
+    #[must_use]
+    pub fn events_shared_with(&self, device: &DeviceId) -> u64 {
+        self.peers.events_shared_with(&self.logs, device)
     }
 
     /// Whether `device` is known to support `feature`.

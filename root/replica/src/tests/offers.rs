@@ -1,6 +1,7 @@
 //! Many sets of blocks on their way to another device.
 
 use super::world::World;
+use crate::peers::backlogs::IDLE_TICKS_MAX;
 use crate::peers::offers::NAMES_MAX;
 use crate::pins::KEPT_MAX;
 use crate::rows::pin_key;
@@ -77,6 +78,20 @@ fn a_quick_holder_brings_what_a_slow_one_was_asked_for() {
     (0..4).for_each(|n| world.pin(0, picture(n, 3)));
     world.settle();
     assert_eq!(world.pins(third).len(), 4);
+}
+
+#[test]
+fn with_a_timer_a_second_holder_waits_until_the_first_is_overdue() {
+    let (mut world, desk, third) = triangle();
+    world.step(third, Input::TimerStarted);
+    (0..4).for_each(|n| world.pin(0, picture(n, 3)));
+    for _ in 0..IDLE_TICKS_MAX {
+        world.settle();
+        assert!(blocks_sent(&world, desk).is_empty() && world.nodes[third].replica.needs_timer());
+        world.step(third, Input::TimerFired);
+    }
+    world.settle();
+    assert_eq!((world.pins(third).len(), world.nodes[third].replica.needs_timer()), (4, false));
 }
 
 /// The laptop keeps a set, though blocks of it may be missing, as after a restore or damage.
