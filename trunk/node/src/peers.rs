@@ -15,6 +15,7 @@
 //! - `connection`: a connection, over QUIC or a WebSocket
 //! - `session`: reading and writing its frames
 //! - `run_verifier`: verifying large runs before they reach the actor
+//! - `download_timer`: timing out the source of a download
 //! - `side_streams`: those that travel on streams of their own
 //! - `presence`: short-lived values in a space
 //! - `inflow`: whether a long one is arriving
@@ -27,6 +28,7 @@ pub mod connection;
 pub mod conversation;
 pub mod dial;
 pub mod dialer;
+mod download_timer;
 mod feature_streams;
 mod former_hosts;
 pub mod handshakes;
@@ -111,6 +113,7 @@ async fn run_control_hooks(node: &Node, identity: &Arc<Identity>) {
 pub fn attend(node: Node, identity: Arc<Identity>, notices: NoticeReceiver) {
     let _within = identity.handle.span.clone().entered();
     node.tasks().spawn(hear(node.clone(), Arc::clone(&identity), notices).in_current_span());
+    node.tasks().spawn(download_timer::run(identity.handle.ask.clone()));
     let keeps_all = node.options().keep_history && !identity.hosted;
     let collection = crate::collection::run(Arc::downgrade(&identity), keeps_all);
     node.tasks().spawn(collection.in_current_span());

@@ -392,6 +392,11 @@ impl Actor {
                 Ask::Derived(one) => derived.push(one),
                 Ask::Edit(edit) => work.push(Work::Edit(edit)),
                 Ask::Close => {}
+                ask @ Ask::PeerUp { .. } => {
+                    // Repeated, because the replica may have been reopened.
+                    work.push(Work::Input(Input::TimerStarted));
+                    work.extend(self.input(ask).map(Work::Input));
+                }
                 ask => work.extend(self.input(ask).map(Work::Input)),
             }
         }
@@ -433,6 +438,7 @@ impl Actor {
             Ask::Begin(base, proof, reply) => Some(Input::Begin(self.awaited(reply), base, proof)),
             Ask::Repair(repair, reply) => Some(Input::Repair(self.awaited(reply), repair)),
             Ask::PeerStalled(device) => Some(Input::PeerStalled(device)),
+            Ask::TimerFired => Some(Input::TimerFired),
             Ask::NoRoom => Some(Input::NoRoom),
             Ask::EndRepair => Some(Input::EndRepair),
             Ask::Want(cids, reply) => {

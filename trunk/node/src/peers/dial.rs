@@ -9,6 +9,7 @@ use crate::identity::Identity;
 use crate::peers::dialer::{Dial, DialError};
 use crate::peers::last_seen::Missed;
 use crate::peers::{punch, session};
+use futures_util::stream::{FuturesUnordered, StreamExt};
 use rhizome_channel::server_name;
 use rhizome_home::addresses_of;
 use rhizome_home::clock;
@@ -17,7 +18,7 @@ use rhizome_net::{Carrier, Expect, Link};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
-use tokio::task::{AbortHandle, JoinSet};
+use tokio::task::{AbortHandle, JoinError, JoinSet};
 
 /// Bounds of the pause between two tries to reach a device: soon after a network comes back, and
 /// seldom enough for a device that is gone for days.
@@ -57,6 +58,9 @@ const STEADY: Duration = Duration::from_secs(60);
 /// So many links may end early before pauses grow: a device that restarts, two that dial at once.
 const BRIEF_LINKS: u32 = 3;
 
+/// The longest time from one connection to the next, if it synced events and closed normally.
+const PAUSE_AFTER_PROGRESS_MAX: Duration = Duration::from_secs(1);
+
 /// When a device may be tried again.
 struct Pause {
     until: Instant,
@@ -66,11 +70,13 @@ struct Pause {
     linked: Option<Instant>,
     /// How many links in a row ended early: the other one answers, and does not want us (yet).
     brief: u32,
+    /// The most events that both devices held at a normal close.
+    shared_events: u64,
 }
 
 impl Pause {
     fn new(until: Instant) -> Self {
-        Self { until, length: PAUSE_MIN, linked: None, brief: 0 }
+        Self { until, length: PAUSE_MIN, linked: None, brief: 0, shared_events: 0 }
     }
 
     /// A try failed.
@@ -88,6 +94,16 @@ impl Pause {
         if self.brief > BRIEF_LINKS {
             let length = PAUSE_MIN * 2_u32.saturating_pow(self.brief.min(16));
             self.until = self.until.max(now + jittered(length.min(PAUSE_MAX)));
+        }
+    }
+
+    /// A connection closed normally. If it made progress, the peer is not rejecting this device.
+    fn closed(&mut self, shared_events: u64) {
+        if let Some(linked) = self.linked.filter(|_| shared_events > self.shared_events) {
+            self.shared_events = shared_events;
+            // Any lower, and `woken` would lift the pause altogether.
+            self.brief = self.brief.min(BRIEF_LINKS + 1);
+            self.until = self.until.min(linked + jittered(PAUSE_AFTER_PROGRESS_MAX));
         }
     }
 
@@ -125,7 +141,7 @@ fn addresses_known(identity: &Identity, device: &DeviceId) -> Vec<String> {
 pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
     let mut pauses: BTreeMap<DeviceId, Pause> = BTreeMap::new();
     let mut dialled: BTreeMap<DeviceId, Dialled> = BTreeMap::new();
-    let mut dials = JoinSet::new();
+    let (mut dials, mut sessions) = (JoinSet::new(), FuturesUnordered::new());
     let (mut is_fresh, mut heard_removed, mut generation) = (true, None, None);
     loop {
         if identity.handle.ask.is_closed() || node.is_stopping() {
@@ -134,10 +150,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
         let rests = rests(&node, &identity, &mut heard_removed).await;
         // Whom it has dialled, it still hears out.
         if rests && dialled.is_empty() {
-            tokio::select! {
-                () = tokio::time::sleep(PAUSE_MAX) => {}
-                () = identity.wake.notified() => {}
-            }
+            let _ = tokio::time::timeout(PAUSE_MAX, identity.wake.notified()).await;
             continue;
         }
         // A compaction restarts all sessions, which is no reason to back off.
@@ -171,7 +184,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                     Ok(link) => {
                         pause.linked(now);
                         let (node, identity) = (node.clone(), Arc::clone(&identity));
-                        node.tasks().spawn(serve(node, identity, link));
+                        sessions.push(node.tasks().spawn(serve(node, identity, link)));
                     }
                     Err(missed) => {
                         pause.failed(now, pause_max(&identity, device).await);
@@ -179,6 +192,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                     }
                 }
             }
+            Some(ended) = sessions.next() => note_closed(&identity, &mut pauses, ended).await,
             () = identity.wake.notified() => {
                 // Who was seen somewhere else is not waited for where it was.
                 dialled.retain(|device, one| one.is_current(&identity, device));
@@ -187,6 +201,19 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                 }
             }
         }
+    }
+}
+
+/// Shortens the pause after a session that closed normally and made progress.
+async fn note_closed(
+    identity: &Identity,
+    pauses: &mut BTreeMap<DeviceId, Pause>,
+    ended: Result<Option<Option<DeviceId>>, JoinError>,
+) {
+    let Ok(Some(Some(device))) = ended else { return };
+    let shared = identity.handle.look(move |replica, _| replica.events_shared_with(&device)).await;
+    if let (Ok(shared), Some(pause)) = (shared, pauses.get_mut(&device)) {
+        pause.closed(shared);
     }
 }
 
@@ -200,9 +227,10 @@ fn note_missed(node: &Node, identity: &Arc<Identity>, device: DeviceId, missed: 
 }
 
 /// Runs the session of a dialled connection. A tunnel is replaced as soon as UDP works.
-async fn serve(node: Node, identity: Arc<Identity>, link: Link) {
+/// Returns the peer if the connection closed normally.
+async fn serve(node: Node, identity: Arc<Identity>, link: Link) -> Option<DeviceId> {
     let (tasks, weak) = (node.tasks(), Arc::downgrade(&identity));
-    tasks.spawn(session::serve(node.clone(), identity, link.clone(), true));
+    let session = tasks.spawn(session::serve(node.clone(), identity, link.clone(), true));
     if *link.carrier() != Carrier::Udp {
         tokio::select! {
             // The peer closes the tunnel when it accepts the new connection.
@@ -211,6 +239,8 @@ async fn serve(node: Node, identity: Arc<Identity>, link: Link) {
             _ = link.closed() => {}
         }
     }
+    let _ = session.await;
+    (link.close_code() == Some(0)).then(|| link.peer())
 }
 
 async fn return_to_udp(node: &Node, identity: &Weak<Identity>, tunnel: &Link) -> Option<()> {
@@ -262,9 +292,14 @@ fn jittered(length: Duration) -> Duration {
     length / 2 + length.mul_f64(f64::from(dice) / 512.0)
 }
 
+/// Probes a connection during outages, and reports its stalls.
+pub async fn watch(identity: Weak<Identity>, link: Link) {
+    tokio::join!(link.probe_outages(), report_stalls(identity, &link));
+}
+
 /// Has the device at the other end of a link dialled whenever that stalls. The link stays until
 /// there is a new one.
-pub async fn watch(identity: Weak<Identity>, link: Link) {
+async fn report_stalls(identity: Weak<Identity>, link: &Link) {
     while identity.upgrade().is_some_and(|identity| !identity.hosted) {
         link.stalls().await;
         let Some(identity) = identity.upgrade() else { return };
@@ -399,6 +434,22 @@ mod tests {
         assert!(pause.until >= now + PAUSE_BESIDE_HOST_MAX / 2);
         pause.woken(now, Duration::ZERO);
         assert_eq!(pause.until, now + PAUSE_MAX);
+    }
+
+    #[test]
+    fn only_connections_that_sync_new_events_keep_the_pause_short() {
+        let mut pause = Pause::new(Instant::now());
+        let mut reconnect = |shared_events| {
+            let now = pause.until;
+            pause.linked(now);
+            pause.closed(shared_events);
+            pause.woken(now, Duration::ZERO);
+            (pause.until - now).as_millis()
+        };
+        let syncing: Vec<_> = (1..=20).map(&mut reconnect).collect();
+        assert!(syncing[4..].iter().all(|ms| (500..=1_000).contains(ms)), "{syncing:?}");
+        let idle = [20; 8].map(reconnect);
+        assert!(idle[3..].iter().all(|ms| *ms >= 10_000), "{idle:?}");
     }
 
     #[test]
