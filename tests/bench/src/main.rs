@@ -18,6 +18,7 @@ mod comparison;
 mod contacts;
 mod disk;
 mod documents;
+mod downloads;
 mod etcd;
 mod floor;
 mod folders;
@@ -62,7 +63,8 @@ struct Arguments {
     /// Benchmarks to run (default: all):
     /// budget, write, commit, catchup, backlog, reconnect, idle, open, disk, read, text, history,
     /// upkeep, spaces, tenants, flood, views, import, folders, scans, backups, bucket, cbor,
-    /// contacts, search, storage (or its parts: storage-memory, storage-status, storage-freeing).
+    /// downloads, contacts, search, storage
+    /// (or its parts: storage-memory, storage-status, storage-freeing).
     names: Vec<String>,
     /// Use small sizes, as a smoke test.
     #[arg(long)]
@@ -111,6 +113,7 @@ const NAMES: &[&str] = &[
     "catchup",
     "backlog",
     "reconnect",
+    "downloads",
     "idle",
     "tenants",
     "flood",
@@ -166,6 +169,7 @@ async fn main() -> Outcome<()> {
             "catchup" => catchup::run(&run).await?,
             "backlog" => backlog::run(&run).await?,
             "reconnect" => reconnect::run(&run).await?,
+            "downloads" => downloads::run(&run).await?,
             "idle" => idle::run(&run).await?,
             "tenants" => tenants::run(&run).await?,
             "flood" => tenants::flood(&run).await?,
