@@ -40,8 +40,14 @@ impl Pair {
         Ok(self.phone.handle.write(APP, None, make(events)).await?.log)
     }
 
-    /// Reconnects, and writes on the phone until its backlog is committed.
-    async fn measure(self, name: &str, log: LogId, events: u64) -> Outcome<Vec<String>> {
+    /// Reconnects, and writes on the phone until its backlog is committed. Returns the table
+    /// row and the longest write.
+    async fn measure(
+        self,
+        name: &str,
+        log: LogId,
+        events: u64,
+    ) -> Outcome<(Vec<String>, Duration)> {
         let (phone, begun, mut each) = (&self.phone.handle, Instant::now(), Vec::new());
         self.phone.meet(&self.desktop.handle.device(), self.desktop.pod.listening().to_string())?;
         let committed = phone.clone();
@@ -58,13 +64,14 @@ impl Pair {
         tokio::join!(self.phone.pod.stop(), self.desktop.pod.stop());
         let cells = [took, count(writes.len() as f64), time(writes.percentile(0.5))];
         let first = [name.to_owned(), count(events as f64)];
-        Ok(first.into_iter().chain(cells).chain([time(writes.percentile(1.0))]).collect())
+        let max = writes.percentile(1.0);
+        Ok((first.into_iter().chain(cells).chain([time(max)]).collect(), max))
     }
 }
 
 /// Measures a backlog that is committed all at once, and two that edit the same document.
 pub async fn run(run: &Run) -> Outcome<()> {
-    let columns = ["backlog", "events", "time", "writes", "p50", "max"];
+    let columns = ["backlog", "events", "time", "writes", "p50", "max", "max / first row"];
     let mut table = Table::new("Write latency while a backlog is applied", &columns);
 
     let (pair, events) = (Pair::start(run).await?, run.size(100_000, 2_000));
@@ -81,13 +88,18 @@ pub async fn run(run: &Run) -> Outcome<()> {
         pair.desktop.handle.graft(run).await?;
         documents::reach(&pair.desktop.handle, log, held).await?;
     }
-    table.row(pair.measure("new documents, committed at once", log, events).await?);
+    let first = pair.measure("new documents, committed at once", log, events).await?;
 
     let (pair, events) = (Pair::start(run).await?, run.size(32_000, 500));
     let edit = |n| documents::edit([0], i64::try_from(n).unwrap_or_default());
     let log = pair.write_offline(events, edit).await?;
     documents::write(&pair.desktop.handle, 256, 0, events, edit).await?;
-    table.row(pair.measure("one document, edited on both devices", log, events).await?);
+    let second = pair.measure("one document, edited on both devices", log, events).await?;
+    let baseline = first.1;
+    for (mut cells, max) in [first, second] {
+        cells.push(format!("{:.2}", max.div_duration_f64(baseline)));
+        table.row(cells);
+    }
     table.print();
     Ok(())
 }

@@ -15,13 +15,19 @@
 //!
 //! In this folder:
 //!
+//! - `deferral`: leaving a long refold to a later call
 //! - `parts`: batches that span several events
+//! - `queues`: the pending events of each document
 //! - `typing`: edits of one text that arrive together
 //! - `write_back`: the documents that a call works on, until it ends
 
+mod deferral;
 mod parts;
+mod queues;
 mod typing;
 mod write_back;
+
+pub use deferral::{Deferral, Delivered};
 
 use crate::change::{Change, Doc};
 use crate::event_rows::{HistoryEntry, Outcome, OutcomeKind, Past, Stored, touched};
@@ -45,8 +51,7 @@ use rhizome_log::{
 };
 use rhizome_schema::binary::BinaryError;
 use rhizome_schema::{Code, DocPath};
-use rustc_hash::FxHashMap;
-use std::collections::BTreeSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
@@ -159,10 +164,27 @@ impl Documents {
         overlay: &mut Overlay<'_>,
         deliveries: &[Delivery],
     ) -> Result<(Vec<Change>, usize), DocumentError> {
-        if deliveries.is_empty() {
-            return Ok((Vec::new(), 0));
-        }
+        self.deliver_deferring(overlay, deliveries, None).map(|it| (it.changes, it.refolded))
+    }
+
+    /// [`Self::deliver`], which may leave views outdated as far as `deferral` allows. The caller
+    /// must then call again without one; `deliveries` may be empty.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index is unreadable or corrupt.
+    pub fn deliver_deferring(
+        &self,
+        overlay: &mut Overlay<'_>,
+        deliveries: &[Delivery],
+        deferral: Option<Deferral>,
+    ) -> Result<Delivered, DocumentError> {
         let mut work = Work::new(&self.keys, overlay);
+        let listed = work.resume_deferred()?;
+        if deliveries.is_empty() && listed.is_empty() {
+            return Ok(Delivered::default());
+        }
+        work.deferral = deferral;
         work.gate = Gate::load(work.overlay, &self.keys)?;
         let mut one_by_one = 0;
         let mut rest = deliveries;
@@ -187,8 +209,7 @@ impl Documents {
                 Delivery::Pending(_) | Delivery::Effective { .. } => {}
             }
         }
-        let refolded = work.refold()?;
-        Ok((work.finish()?, refolded))
+        work.finish_deferring(&listed)
     }
 
     /// Checks a batch that is about to be written: its form, and whether the documents as seen
@@ -409,10 +430,13 @@ pub(crate) struct Work<'a, 'b> {
     pub(crate) overlay: &'a mut Overlay<'b>,
     /// Indexes of the scopes met so far.
     indexes: FxHashMap<Scope, Arc<Vec<FieldIndex>>>,
-    /// What is pending on the documents met so far, so that settling a long tail scans it once.
-    queues: FxHashMap<DocPath, BTreeSet<Stamp>>,
+    queues: FxHashMap<DocPath, queues::Front>,
     /// Documents whose view must be folded anew before the call ends ([`Work::refold`]).
     pub(crate) stale: Stale,
+    /// Which of them may stay stale.
+    pub(crate) deferral: Option<Deferral>,
+    /// Documents that may not.
+    urgent: FxHashSet<DocPath>,
     /// The pending event that was read last.
     looked_at: Option<(LogId, u64, Option<Stored>)>,
     horizons: Horizons,
@@ -429,6 +453,8 @@ impl<'a, 'b> Work<'a, 'b> {
             indexes: FxHashMap::default(),
             queues: FxHashMap::default(),
             stale: Stale::new(),
+            deferral: None,
+            urgent: FxHashSet::default(),
             looked_at: None,
             horizons: Horizons::default(),
             gate: Gate::default(),
@@ -439,33 +465,6 @@ impl<'a, 'b> Work<'a, 'b> {
     pub(crate) fn event(&self, log: &LogId, seq: u64) -> Result<Option<Stored>, DocumentError> {
         let bytes = self.overlay.get(&self.keys.event(keys::PENDING, log, seq))?;
         bytes.map(|bytes| Stored::from_bytes(&bytes).map_err(damaged("pending event"))).transpose()
-    }
-
-    pub(crate) fn queue(&mut self, path: &DocPath) -> Result<&mut BTreeSet<Stamp>, DocumentError> {
-        if !self.queues.contains_key(path) {
-            let mut queue = BTreeSet::new();
-            let prefix = self.keys.doc(keys::PENDING_OF, path);
-            self.overlay.scan_prefix(&prefix, &mut |key, _| {
-                queue.extend(keys::stamp_of(key));
-                ControlFlow::Continue(())
-            })?;
-            self.queues.insert(path.clone(), queue);
-        }
-        Ok(self.queues.get_mut(path).expect("it was put there"))
-    }
-
-    fn enqueue(&mut self, path: &DocPath, stamp: Stamp) {
-        self.overlay.put(self.keys.pending_of(path, &stamp), []);
-        if let Some(queue) = self.queues.get_mut(path) {
-            queue.insert(stamp);
-        }
-    }
-
-    fn dequeue(&mut self, path: &DocPath, stamp: Stamp) {
-        self.overlay.remove(self.keys.pending_of(path, &stamp));
-        if let Some(queue) = self.queues.get_mut(path) {
-            queue.remove(&stamp);
-        }
     }
 
     pub(crate) fn note(
@@ -502,6 +501,7 @@ impl<'a, 'b> Work<'a, 'b> {
         if batch.terms.is_some() {
             return Ok(());
         }
+        self.show_if_urgent(&stored);
         let stamp = stored.stamp();
         let mut records = Records::new();
         let mut last = true;
@@ -548,6 +548,8 @@ impl<'a, 'b> Work<'a, 'b> {
         batch: &Batch,
         at: Position,
     ) -> Result<(), DocumentError> {
+        // A local transaction without writes is a read barrier.
+        self.deferral.take_if(|it| stored.docs.is_empty() && it.device == stored.log.author);
         let mut records = Records::new();
         let mut calm = true;
         for (path, _) in &stored.docs {
@@ -561,6 +563,7 @@ impl<'a, 'b> Work<'a, 'b> {
             return Ok(());
         }
         if !calm {
+            self.show_if_urgent(stored);
             self.move_beneath(records);
             return Ok(());
         }
@@ -655,8 +658,8 @@ impl<'a, 'b> Work<'a, 'b> {
         let mut views = Records::new();
         for (path, _) in &event.docs {
             let view = self.view(path)?;
-            first &= view.pending == 1 || self.queue(path)?.first() == Some(&stamp);
-            first &= !self.stale.contains_key(path);
+            first &= !self.stale.contains_key(path)
+                && (view.pending == 1 || self.queue(path, 1)?.first() == Some(&stamp));
             views.insert(path.clone(), view);
         }
         for (path, _) in &event.docs {
@@ -674,6 +677,9 @@ impl<'a, 'b> Work<'a, 'b> {
             self.overlay.remove(outcome_key);
         }
         if !first {
+            if event.docs.len() > 1 {
+                self.show(&event);
+            }
             self.move_beneath(records);
             return Ok(());
         }
@@ -727,6 +733,7 @@ impl<'a, 'b> Work<'a, 'b> {
         for (path, _) in &event.docs {
             self.dequeue(path, stamp);
         }
+        self.show(&event);
         self.outdate(&event);
         Ok(())
     }

@@ -12,7 +12,8 @@ pub const VIEW: u8 = 0x10;
 pub const COMMITTED: u8 = 0x11;
 /// Pending events, bodies included.
 pub const PENDING: u8 = 0x12;
-/// Which pending events touch a document, in folding order.
+/// Which pending events touch a document, in folding order. The key without a path lists the
+/// deferred views.
 pub(crate) const PENDING_OF: u8 = 0x13;
 /// Committed events that changed documents, each with the change before it.
 pub(crate) const HISTORY: u8 = 0x14;

@@ -70,7 +70,7 @@ pub use commit_order::{EVENTS, OrderHead, OrderRow};
 pub use condition::Condition;
 pub use counters::{ATTACHMENT_COUNTERS, recount, referenced_attachments};
 pub use data::{Data, DataError};
-pub use documents::{DocumentError, Documents, WriteError};
+pub use documents::{Deferral, Delivered, DocumentError, Documents, WriteError};
 pub use event_rows::{HistoryEntry, Outcome, OutcomeKind, Said, Summary};
 pub use feed::{FeedEntry, FeedPage};
 pub use field_index::{FieldIndex, INDEXES_MAX, Part, PartKind};

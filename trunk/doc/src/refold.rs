@@ -70,7 +70,7 @@ impl Work<'_, '_> {
             if refold.docs.contains_key(&path) {
                 continue;
             }
-            for stamp in self.queue(&path)?.clone() {
+            for stamp in self.queue(&path, usize::MAX)?.clone() {
                 if refold.events.contains_key(&stamp) {
                     continue;
                 }

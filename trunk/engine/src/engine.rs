@@ -5,7 +5,7 @@ use crate::remove_rows::remove_rows;
 use crate::sealing::Sealing;
 use crate::turn::Turn;
 use rhizome_block::Gather;
-use rhizome_doc::{Change, DocumentError, Documents};
+use rhizome_doc::{Change, Deferral, DocumentError, Documents};
 use rhizome_identity::{DeviceId, Genesis};
 use rhizome_log::{BlockLocation, Delivery, Index, IndexError, Overlay, ReadError, WriteBatch};
 use rhizome_replica::{
@@ -17,6 +17,23 @@ use std::sync::Arc;
 
 /// While it is there, the index is being emptied.
 const REWINDING: &[u8] = &[space::ORDER, order_rows::REWINDING];
+
+/// Refolding fewer pending events takes no longer than an ordinary slice of a backlog.
+const DEFERRED_PENDING_MIN: usize = 1024;
+
+/// A batch with fewer deliveries is live editing, which must be visible at once.
+const BACKLOG_DELIVERIES_MIN: usize = 32;
+
+/// Whether the last batch left views outdated ([`Engine::defer_refolds`]).
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Views {
+    /// All views are up to date.
+    Current,
+    /// Some are deferred, and the batch was part of a backlog.
+    Merging,
+    /// Some are deferred, and the backlog has paused or ended.
+    Waiting,
+}
 
 /// Changes rows that no event stands for (documents of a checkpoint, an index of fields), and
 /// returns what to do once they are written.
@@ -132,6 +149,8 @@ pub struct Engine {
     pub(crate) documents: BTreeMap<Arc<str>, Documents>,
     pub(crate) upgrades_fold: bool,
     refolded: usize,
+    may_defer: bool,
+    views: Views,
     observer: Option<Observer>,
 }
 
@@ -153,7 +172,15 @@ impl Engine {
             replica.status().logs.into_iter().filter_map(|log| log.app).gather();
         let documents = apps.iter().map(|app| (Arc::from(app.as_str()), Documents::new(app)));
         let documents = documents.gather();
-        Ok(Self { documents, replica, upgrades_fold: true, refolded: 0, observer: None })
+        Ok(Self {
+            documents,
+            replica,
+            upgrades_fold: true,
+            refolded: 0,
+            may_defer: false,
+            views: Views::Current,
+            observer: None,
+        })
     }
 
     /// Whether what was ordered does not count any more ([`Replica::rewinds`]): call
@@ -211,6 +238,18 @@ impl Engine {
     #[must_use]
     pub const fn refolded(&self) -> usize {
         self.refolded
+    }
+
+    /// Sets whether the next batch may skip the refold of documents with long offline histories.
+    /// Unless [`Self::views`] are then current, the driver must soon run a batch that may not.
+    pub const fn defer_refolds(&mut self, may_defer: bool) {
+        self.may_defer = may_defer;
+    }
+
+    /// The state of the views after the last batch.
+    #[must_use]
+    pub const fn views(&self) -> Views {
+        self.views
     }
 
     /// Says whether it drops the history that peers have dropped, as a page does.
@@ -325,10 +364,19 @@ impl Engine {
             self.documents.entry(Arc::clone(&app)).or_insert_with(|| Documents::new(&app));
         }
         let (mut changed, mut refolded) = (Vec::new(), 0);
+        let may_begin = deliveries.len() >= BACKLOG_DELIVERIES_MIN;
+        let (device, may_defer) = (self.replica.device(), std::mem::take(&mut self.may_defer));
+        let deferral = Deferral { device, pending_min: DEFERRED_PENDING_MIN, may_begin };
+        self.views = Views::Current;
         for (app, documents) in &self.documents {
-            let (changes, events) = documents.deliver_and_count(overlay, deliveries)?;
-            refolded += events;
-            changed.extend(changes.into_iter().map(|change| (Arc::clone(app), change)));
+            // File versions expire according to the views.
+            let deferral = (may_defer && **app != *crate::FILES_APP).then_some(deferral);
+            let delivered = documents.deliver_deferring(overlay, deliveries, deferral)?;
+            refolded += delivered.refolded;
+            if delivered.is_deferred {
+                self.views = if may_begin { Views::Merging } else { Views::Waiting };
+            }
+            changed.extend(delivered.changes.into_iter().map(|change| (Arc::clone(app), change)));
         }
         rhizome_doc::save_roster(overlay, deliveries);
         if !deliveries.is_empty() {

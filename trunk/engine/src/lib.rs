@@ -37,7 +37,7 @@ pub use collect::{
     dormancy_candidates, release_checkpoints, release_files, release_history, release_history_of,
 };
 pub use device_name::{device_name, member_name, short_device_name};
-pub use engine::{Done, Edit, Edited, Engine, EngineError, Work};
+pub use engine::{Done, Edit, Edited, Engine, EngineError, Views, Work};
 pub use fold::{Fold, Others};
 pub use history::{HistoryReader, Opened, said};
 pub use journal::{

@@ -6,10 +6,11 @@ use crate::{FieldOp, Mutation, Terms};
 use expect_test::expect;
 use proptest::prelude::*;
 use rhizome_schema::{Number, Value};
+use std::collections::BTreeSet;
 
 /// What a device does in a generated world: who writes, at what hour, knowing whom, and what.
 #[derive(Clone, Debug)]
-struct Deed {
+pub(super) struct Deed {
     author: u8,
     late_ms: u64,
     hears: Vec<u8>,
@@ -60,18 +61,21 @@ fn mutation() -> impl Strategy<Value = Mutation> {
 }
 
 fn deeds() -> impl Strategy<Value = Vec<Deed>> {
+    prop::collection::vec(deed(2), 1..14)
+}
+
+pub(super) fn deed(mutations_max: usize) -> impl Strategy<Value = Deed> {
     let body = prop_oneof![
-        12 => prop::collection::vec(mutation(), 1..3).prop_map(Ok),
+        12 => prop::collection::vec(mutation(), 1..=mutations_max).prop_map(Ok),
         1 => prop::collection::vec(any::<u8>(), 0..9).prop_map(Err),
     ];
-    let deed = (0_u8..3, 0_u64..40, prop::collection::vec(0_u8..3, 0..3), body)
-        .prop_map(|(author, late_ms, hears, body)| Deed { author, late_ms, hears, body });
-    prop::collection::vec(deed, 1..14)
+    (0_u8..3, 0_u64..40, prop::collection::vec(0_u8..3, 0..3), body)
+        .prop_map(|(author, late_ms, hears, body)| Deed { author, late_ms, hears, body })
 }
 
 /// Turns deeds into events whose clocks and knowledge fit together: an author knows what those it
 /// heard of had written and known by then.
-fn events(deeds: &[Deed]) -> Vec<OpenEvent> {
+pub(super) fn events(deeds: &[Deed]) -> Vec<OpenEvent> {
     let mut known = [[0_u64; 3]; 3];
     let mut clocks = [0_u64; 3];
     let mut events = Vec::new();

@@ -11,6 +11,7 @@ use crate::record::Record;
 use rhizome_block::Gather;
 use rhizome_log::{Delivery, Position};
 use rhizome_schema::DocPath;
+use std::collections::BTreeSet;
 
 /// What every change of automerge begins with.
 const MAGIC: [u8; 4] = [0x85, 0x6f, 0x4a, 0x83];
@@ -71,7 +72,7 @@ impl Work<'_, '_> {
         let is_stale = self.stale.contains_key(&path);
         let merged = match kind {
             Delivery::Pending(_) => !is_stale && self.pend_typed(&path, &run)?,
-            Delivery::PendingTookEffect { .. } => !is_stale && self.settle_typed(&path, &run)?,
+            Delivery::PendingTookEffect { .. } => self.settle_typed(&path, &run)?,
             _ => self.commit_typed(&path, &run)?,
         };
         Ok(Run { len: run.len(), merged })
@@ -202,6 +203,7 @@ impl Work<'_, '_> {
             let key = self.keys.event(keys::PENDING, &event.log, event.seq);
             self.overlay.put(key, event.to_bytes());
             self.enqueue(path, event.stamp());
+            self.show_if_urgent(event);
             after.pending += 1;
         }
         after.pending_last = last;
@@ -217,6 +219,7 @@ impl Work<'_, '_> {
         }
         let after = self.placed(path, after, run);
         if before.pending > 0 || self.stale.contains_key(path) {
+            run.iter().for_each(|one| self.show_if_urgent(&one.event));
             self.move_beneath([(path.clone(), after)].gather());
         } else {
             self.store(path, after, None)?;
@@ -226,11 +229,14 @@ impl Work<'_, '_> {
 
     fn settle_typed(&mut self, path: &DocPath, run: &[Typed]) -> Result<bool, DocumentError> {
         let stamps = run.iter().map(|one| one.event.stamp());
-        if !self.queue(path)?.iter().copied().take(run.len()).eq(stamps) {
+        let distinct: BTreeSet<_> = stamps.clone().gather();
+        if distinct.len() < run.len() {
             return Ok(false);
         }
+        let is_first = !self.stale.contains_key(path)
+            && self.queue(path, run.len())?.iter().copied().take(run.len()).eq(stamps);
         let before = self.view(path)?;
-        let committed = if before.pending == run.len() as u64 {
+        let committed = if is_first && before.pending == run.len() as u64 {
             // All that was pending is merged already.
             before.clone().without_pending()
         } else {
@@ -246,7 +252,11 @@ impl Work<'_, '_> {
             self.drop_parts(event)?;
         }
         let committed = self.placed(path, committed, run);
-        self.store_settled(path, before, committed, run.len() as u64)?;
+        if is_first {
+            self.store_settled(path, before, committed, run.len() as u64)?;
+        } else {
+            self.move_beneath([(path.clone(), committed)].gather());
+        }
         Ok(true)
     }
 
@@ -282,10 +292,12 @@ const fn same_kind(a: &Delivery, b: &Delivery) -> bool {
 #[cfg(test)]
 mod tests {
     use super::Work;
+    use crate::documents::deferral::tests::{check, interleave};
     use crate::fixture::*;
     use crate::{FieldOp, Mutation, Splice, Text};
     use proptest::collection::vec;
     use proptest::prelude::*;
+    use proptest::test_runner::{Config, RngSeed};
     use rhizome_log::{Delivery, OpenEvent, Overlay, Position};
 
     /// What somebody does.
@@ -363,6 +375,21 @@ mod tests {
         work.merge_typed(documents.app(), &news).unwrap();
         let record = work.stale.into_values().next().flatten().unwrap();
         assert_eq!(record.value.unwrap()["t"], "aaaaaabegin".into());
+    }
+
+    proptest! {
+        #![proptest_config(Config { rng_seed: RngSeed::Fixed(1), ..cases(60, 2_000) })]
+
+        #[test]
+        fn deferring_offline_edits_gives_the_result_of_the_plain_fold(
+            deeds in deeds(),
+            order in vec(any::<u8>(), 10..40),
+            calls in vec(any::<u8>(), 1..20),
+        ) {
+            let offline = |(who, _, at, typed, does): Deed| (who, false, at, typed, does);
+            let deeds: Vec<Deed> = deeds.into_iter().map(offline).collect();
+            check(begun, &interleave(&events(&deeds), &order), &calls);
+        }
     }
 
     proptest! {

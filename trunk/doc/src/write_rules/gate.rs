@@ -161,6 +161,7 @@ impl Work<'_, '_> {
     }
 
     fn outdate_all(&mut self) -> Result<(), DocumentError> {
+        self.deferral = None;
         let (prefix, stale) = (self.keys.space(keys::PENDING_OF), &mut self.stale);
         self.overlay.scan_prefix(&prefix, &mut |key, _| {
             let key = &key[..key.len().saturating_sub(keys::STAMP_BYTES)];

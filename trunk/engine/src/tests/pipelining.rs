@@ -2,7 +2,7 @@
 
 use super::convergence::keys;
 use super::*;
-use crate::Appending;
+use crate::{Appending, Views};
 use rhizome_log::Run;
 use rhizome_replica::{CloseReason, Message, RunKey, VerifiedRun};
 
@@ -105,6 +105,32 @@ fn a_long_range_is_split_and_its_backlog_applied_in_slices_between_writes() {
     let sliced = Documents::new(APP).state_hash(&phone.index).unwrap();
     phone.fold_anew();
     assert_eq!(Documents::new(APP).state_hash(&phone.index).unwrap(), sliced);
+}
+
+#[test]
+fn a_view_that_a_backlog_deferred_is_refolded_after_a_crash() {
+    let (mut laptop, mut phone, _) = offline(1, 1);
+    let (from, known) = (laptop.keys.device_id(), phone.engine.replica().applied().i);
+    phone.work_at_once((0..1024).map(|_| write("notes/0", "phone")).collect()).unwrap();
+    laptop.steps = phone.steps + 1_000;
+    laptop.work_at_once((0..32).map(|_| write("notes/0", "laptop")).collect()).unwrap();
+    let access = Access { index: &mut Overlay::new(&laptop.index), blocks: &laptop.shelf };
+    let log = laptop.engine.replica().own_heads()[0].0;
+    let run = laptop.engine.replica().pack_run(&access, &log, 0).unwrap().unwrap();
+
+    phone.engine.defer_refolds(true);
+    phone.hear(&[(from, Message::Run { run }), laptop.order_after(known).unwrap()]);
+    assert_eq!((phone.engine.views(), phone.engine.refolded()), (Views::Merging, 0));
+    phone.engine.defer_refolds(true);
+    assert!(is_written(&phone.set("notes/1", "meanwhile").unwrap()));
+    assert_eq!((phone.engine.views(), phone.engine.refolded()), (Views::Waiting, 0));
+
+    phone.engine = open(&phone.genesis, &phone.keys, &phone.index);
+    phone.engine.fold_all(&phone.index, &phone.shelf, &[], 1, &mut |_, _, _, _| {}).unwrap();
+    assert_eq!(phone.title("notes/0"), Some(Value::from("laptop")));
+    let resumed = Documents::new(APP).state_hash(&phone.index).unwrap();
+    phone.fold_anew();
+    assert_eq!(Documents::new(APP).state_hash(&phone.index).unwrap(), resumed);
 }
 
 type Rows = Vec<(Vec<u8>, Vec<u8>)>;

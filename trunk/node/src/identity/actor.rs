@@ -7,6 +7,7 @@
 //!
 //! - `ask`: what it can be asked
 //! - `schedule`: which requests form the next batch
+//! - `refold_timer`: when deferred views are refolded
 //! - `backlog`: bounding what waits for a tenant's devices
 //! - `reopen`: going on after the disk refused
 //! - `prune`: writing the segments anew, from a checkpoint on
@@ -24,6 +25,7 @@ mod block_on;
 mod collect;
 mod compaction;
 mod prune;
+mod refold_timer;
 mod reopen;
 mod schedule;
 mod sealing;
@@ -45,8 +47,9 @@ use ask::Reply;
 use background_prune::Pruner;
 use collect::Collect;
 use compaction::Compaction;
+use refold_timer::RefoldTimer;
 use rhizome_block::Cid;
-use rhizome_engine::{Done, Engine, EngineError, Work};
+use rhizome_engine::{Done, Engine, EngineError, Views, Work};
 use rhizome_home::clock::Ticks;
 use rhizome_home::error_chain::error_chain;
 use rhizome_identity::{DeviceId, IdentityId};
@@ -123,6 +126,7 @@ struct Actor {
     wanted: Vec<(BTreeSet<Cid>, oneshot::Sender<()>)>,
     waiters: Waiters,
     compaction: Compaction,
+    refold_timer: RefoldTimer,
     /// Who waits for what a device shows to have.
     audits: BTreeMap<DeviceId, mpsc::Sender<usize>>,
     /// Where the segments are to begin, in place of what nobody sends any more.
@@ -159,6 +163,7 @@ impl ActiveActor {
             let closing = batch.iter().any(|ask| matches!(ask, Ask::Close));
             let moves = batch.iter().any(|ask| !matches!(ask, Ask::Look(_) | Ask::Until(_)));
             let writes = batch.iter().any(|ask| matches!(ask, Ask::Write(..)));
+            let views = self.actor.engine.views();
             let turned = self.actor.turn(batch);
             if let Err(error) = turned.and_then(|()| self.actor.advance_prunes()) {
                 tracing::error!(
@@ -169,7 +174,7 @@ impl ActiveActor {
                 return (self, Some(why));
             }
             // Looking changes nothing; whoever waits for a change must not be woken by looks.
-            if moves {
+            if moves || views != self.actor.engine.views() {
                 self.actor.pulse.send_modify(|pulse| {
                     pulse.batches += 1;
                     pulse.written = writes.then(Instant::now).or(pulse.written);
@@ -259,6 +264,7 @@ pub fn start(parts: Parts, sync: CheckpointSync, tasks: &crate::Tasks) -> (Handl
         wanted: Vec::new(),
         waiters: Waiters::default(),
         compaction: Compaction::default(),
+        refold_timer: RefoldTimer::default(),
         audits: BTreeMap::new(),
         journal_start: None,
         listeners,
@@ -283,6 +289,10 @@ impl Actor {
             let asked = tokio::select! {
                 asked = active.asks.recv_many(&mut active.batch, BATCH_MAX) => asked,
                 () = active.actor.shown.broken() => usize::MAX,
+                () = active.actor.refold_timer.expired() => {
+                    active.batch.push(Ask::NextSlice);
+                    1
+                }
                 ask = active.actor.compaction.next() => {
                     active.batch.push(ask);
                     1
@@ -371,6 +381,8 @@ impl Actor {
         let mut work: Vec<Work> = first.into_iter().map(Work::Input).collect();
         let (mut derived, mut rooms) = (Vec::new(), Vec::new());
         let failed = self.journal.store().failed();
+        let is_closing = asks.iter().any(|ask| matches!(ask, Ask::Close));
+        let must_refold = self.refold_timer.take_due(tokio::time::Instant::now(), is_closing);
         for ask in asks {
             match ask {
                 Ask::Write(_, _, reply, _) | Ask::BringBack(_, reply) if failed.is_some() => {
@@ -401,12 +413,14 @@ impl Actor {
             }
         }
         // Looking changes nothing, so there is nothing to make durable.
-        if !work.is_empty() {
+        if !work.is_empty() || must_refold {
             let index = self.listeners.begin(Arc::clone(&self.index));
             let mut ticks = Ticks::default();
             let tick = &mut || ticks.tick();
             self.engine.apply_in_slices(schedule::slice_events(self.engine.refolded()));
+            self.engine.defer_refolds(!must_refold && !is_closing);
             let done = self.engine.batch_without_seal(tick, &index, &self.journal, work)?;
+            self.refold_timer.note(self.engine.views(), tokio::time::Instant::now());
             self.sealer.is_paused &= done.changes.is_empty();
             self.perform(done);
             drop((index, rooms));
@@ -525,7 +539,7 @@ impl Actor {
 
     fn perform(&mut self, done: Done) {
         // Whoever hears of a change may ask at once how new it is.
-        let current = self.engine.replica().is_current();
+        let current = self.engine.replica().is_current() && self.engine.views() == Views::Current;
         self.pulse
             .send_if_modified(|pulse| std::mem::replace(&mut pulse.current, current) != current);
         self.listeners.publish(&*self.index, &done);

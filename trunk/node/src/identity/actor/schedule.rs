@@ -1,7 +1,7 @@
 //! Chooses the size of the next batch, and its requests.
 //!
-//! A change beneath a document's pending events refolds all of them, once per batch. Batches grow
-//! with that cost, or merging two long offline histories of one document would take quadratic time.
+//! A change beneath a document's pending events refolds all of them, once per batch, unless the
+//! engine can defer that. Batches grow with the cost, or such a merge would take quadratic time.
 
 use super::Ask;
 use rhizome_replica::slice_bytes;
