@@ -140,11 +140,11 @@ const BESIDE_MAX: usize = 8;
 pub(crate) type Records = BTreeMap<DocPath, Record>;
 
 /// Applies `batch` to `records`, which hold every document it names: whole or not at all.
-pub(crate) fn apply_batch(
+pub(crate) fn apply_batch<'a>(
     records: &mut Records,
-    batch: &Batch,
+    batch: &'a Batch,
     writer: Writer<'_>,
-    mut permissions: Permissions<'_>,
+    mut permissions: Permissions<'a>,
 ) -> Result<(), Refusal> {
     // Boxed, or a map of one would take the room of eleven.
     let mut backup: BTreeMap<&DocPath, Box<Record>> = BTreeMap::new();

@@ -72,20 +72,28 @@ impl WriteRule<'_> {
             return Ok(());
         })
     }
+}
 
-    /// Compares bytes, so that most patterns fail at their first.
-    fn matches(&self, path: &DocPath) -> bool {
-        let mut rest = path.as_str().as_bytes();
-        for byte in self.pattern.bytes() {
-            let matched = match byte {
-                b'*' => rest.iter().take_while(|it| **it != b'/').count(),
-                _ if rest.first() == Some(&byte) => 1,
-                _ => return false,
-            };
-            rest = &rest[matched..];
-        }
-        matches!(rest, [b'/', id @ ..] if !id.contains(&b'/'))
+/// Compares bytes, so that most patterns fail at their first.
+fn matches(pattern: &[u8], path: &DocPath) -> bool {
+    let mut rest = path.as_str().as_bytes();
+    for &byte in pattern {
+        let matched = match byte {
+            b'*' => rest.iter().take_while(|it| **it != b'/').count(),
+            _ if rest.first() == Some(&byte) => 1,
+            _ => return false,
+        };
+        rest = &rest[matched..];
     }
+    matches!(rest, [b'/', id @ ..] if !id.contains(&b'/'))
+}
+
+/// A rule's pattern, author field and groups. A search checks only its match for UTF-8.
+type Encoded<'a> = (&'a [u8], &'a [u8], [u8; 3]);
+
+fn decode((pattern, author, allowed): Encoded<'_>) -> Option<WriteRule<'_>> {
+    let author = Some(std::str::from_utf8(author).ok()?).filter(|it| !it.is_empty());
+    Some(WriteRule { pattern: std::str::from_utf8(pattern).ok()?, author, allowed })
 }
 
 /// The rules of one app. They stay encoded, so that a write allocates nothing for each pattern.
@@ -125,11 +133,13 @@ impl WriteRules {
 
     /// The rules, in the order in which they were added.
     pub fn iter(&self) -> impl Iterator<Item = WriteRule<'_>> {
+        self.encoded().map_while(decode)
+    }
+
+    fn encoded(&self) -> impl Iterator<Item = Encoded<'_>> {
         let mut reader = Reader::new(self.0.get(1..).unwrap_or_default());
         std::iter::from_fn(move || {
-            let (pattern, author) = (reader.text().ok()?, reader.text().ok()?);
-            let author = Some(author).filter(|it| !it.is_empty());
-            Some(WriteRule { pattern, author, allowed: reader.array().ok()? })
+            Some((reader.bytes().ok()?, reader.bytes().ok()?, reader.array().ok()?))
         })
     }
 
@@ -170,11 +180,11 @@ impl WriteRules {
     /// The rule for a document, unless its collection is open.
     fn find(&self, path: &DocPath) -> Option<WriteRule<'_>> {
         let mut default = None;
-        for rule in self.iter() {
-            if rule.pattern == DEFAULT {
-                default = Some(rule);
-            } else if rule.matches(path) {
-                return Some(rule);
+        for rule @ (pattern, ..) in self.encoded() {
+            if pattern == DEFAULT.as_bytes() {
+                default = decode(rule);
+            } else if matches(pattern, path) {
+                return decode(rule);
             }
         }
         default.filter(|_| !path.segments().next().is_some_and(|top| REVIEWS.contains(&top)))

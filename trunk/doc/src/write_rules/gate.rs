@@ -3,7 +3,7 @@
 //! A verdict depends on the mutation, its document, and the committed rules and roster. When the
 //! rules or the roster change, all pending events are therefore refolded.
 
-use super::{DOCUMENT_ID, WriteRule, WriteRules};
+use super::{DOCUMENT_ID, WriteRule, WriteRules, matches};
 use crate::documents::{DocumentError, Work, damaged, load};
 use crate::event_rows::{Outcome, OutcomeKind};
 use crate::fold::{LoneEdit, Refusal};
@@ -19,6 +19,9 @@ use std::ops::ControlFlow;
 /// Starts the reason in the outcome row of a denied batch. It is stored, so it must not change.
 pub(crate) const DENIED: &str = "the space's write rules deny";
 
+/// 32 bytes in base32.
+const MEMBER_ID_CHARS: usize = 52;
+
 const CREATE: usize = 0;
 const UPDATE: usize = 1;
 const DELETE: usize = 2;
@@ -32,8 +35,10 @@ pub(crate) struct Gate(Option<(WriteRules, Roster)>);
 pub(crate) struct Permissions<'a> {
     rules: Option<&'a WriteRules>,
     signer: Option<Signer>,
-    /// The rule of the previous mutation. A batch usually stays in one collection.
-    recent: Option<WriteRule<'a>>,
+    /// The collection and rule of the previous mutation. A batch usually stays in one collection.
+    recent: Option<(&'a str, Option<WriteRule<'a>>)>,
+    /// The signer's member id as text, once a mutation has needed it.
+    member: Option<[u8; MEMBER_ID_CHARS]>,
 }
 
 impl Gate {
@@ -46,13 +51,13 @@ impl Gate {
     /// The permissions of a device.
     pub(crate) fn of(&self, device: &DeviceId) -> Permissions<'_> {
         let Some((rules, roster)) = &self.0 else { return Permissions::default() };
-        Permissions { rules: Some(rules), signer: roster.signer(device), recent: None }
+        Permissions { rules: Some(rules), signer: roster.signer(device), ..Permissions::default() }
     }
 
     /// The permissions of this device.
     pub(crate) fn own(&self) -> Permissions<'_> {
         let Some((rules, roster)) = &self.0 else { return Permissions::default() };
-        Permissions { rules: Some(rules), signer: roster.own(), recent: None }
+        Permissions { rules: Some(rules), signer: roster.own(), ..Permissions::default() }
     }
 
     /// Whether any write can be denied.
@@ -66,7 +71,7 @@ impl<'a> Permissions<'a> {
     pub(crate) fn enforce(
         &mut self,
         record: &mut Record,
-        mutation: &Mutation,
+        mutation: &'a Mutation,
         apply: &dyn Fn(&mut Record) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
         let Mutation { path, op, exists } = mutation;
@@ -79,8 +84,7 @@ impl<'a> Permissions<'a> {
             (record.value, record.stamps) = Default::default();
             return apply(record);
         }
-        self.recent = self.rule(path);
-        let Some(rule) = self.recent else { return apply(record) };
+        let Some(rule) = self.rule(path) else { return apply(record) };
         let operation = match (op, record.value.is_some()) {
             (_, false) if *exists == Some(true) => return apply(record),
             // A tombstone would defeat another member's concurrent creation.
@@ -96,8 +100,9 @@ impl<'a> Permissions<'a> {
         let Some(field) = rule.author else { return apply(record) };
         let before = value_of(record, field).cloned();
         apply(record)?;
+        let is_creator = operation == CREATE && self.is_author(field, path, record);
         match operation {
-            CREATE if self.is_author(field, path, record) => Ok(()),
+            CREATE if is_creator => Ok(()),
             CREATE => deny(format!("`{field}` must be the writer's member id")),
             _ if record.value.is_none() || value_of(record, field) == before.as_ref() => Ok(()),
             _ => deny(format!("the author field `{field}` cannot change")),
@@ -106,7 +111,7 @@ impl<'a> Permissions<'a> {
 
     /// Whether `batch` can join edits that merge into `record` without [`Self::enforce`]. No
     /// update changes a document's author, so the result holds for the whole run of edits.
-    pub(crate) fn may_merge(self, batch: &Batch, path: &DocPath, record: &Record) -> bool {
+    pub(crate) fn may_merge(mut self, batch: &Batch, path: &'a DocPath, record: &Record) -> bool {
         let Some(edit) = LoneEdit::of(batch).filter(|edit| edit.path == path) else { return true };
         self.rule(path).is_none_or(|rule| {
             let edited = edit.field.names().first().map(String::as_str);
@@ -115,30 +120,48 @@ impl<'a> Permissions<'a> {
         })
     }
 
-    fn rule(&self, path: &DocPath) -> Option<WriteRule<'a>> {
-        self.recent.filter(|rule| rule.matches(path)).or_else(|| self.rules?.find(path))
+    fn rule(&mut self, path: &'a DocPath) -> Option<WriteRule<'a>> {
+        let rules = self.rules.filter(|rules| !rules.is_empty())?;
+        let collection = path.as_str().rsplit_once('/').unwrap_or_default().0;
+        let rule = match self.recent {
+            Some((recent, rule)) if recent == collection => rule,
+            Some((_, Some(rule))) if matches(rule.pattern.as_bytes(), path) => Some(rule),
+            _ => rules.find(path),
+        };
+        self.recent = Some((collection, rule));
+        rule
     }
 
-    fn may(self, rule: &WriteRule<'_>, operation: usize, path: &DocPath, record: &Record) -> bool {
+    fn may(
+        &mut self,
+        rule: &WriteRule<'_>,
+        operation: usize,
+        path: &DocPath,
+        record: &Record,
+    ) -> bool {
         let allows = |group: u8| rule.allowed[operation] & group != 0;
+        let is_owner = self.is_owner();
         // The author of a new document is checked after the merge.
         let is_author = |field| operation == CREATE || self.is_author(field, path, record);
         allows(WriteRule::WRITERS)
-            || allows(WriteRule::OWNERS) && self.is_owner()
+            || allows(WriteRule::OWNERS) && is_owner
             || allows(WriteRule::AUTHOR) && rule.author.is_some_and(is_author)
     }
 
-    fn is_owner(self) -> bool {
+    fn is_owner(&self) -> bool {
         self.signer.is_some_and(|signer| signer.is_owner)
     }
 
-    fn is_author(self, field: &str, path: &DocPath, record: &Record) -> bool {
+    fn is_author(&mut self, field: &str, path: &DocPath, record: &Record) -> bool {
         let author = match value_of(record, field) {
             _ if field == DOCUMENT_ID => path.id(),
             Some(Value::Text(author)) => author.as_str(),
             _ => return false,
         };
-        self.signer.is_some_and(|signer| signer.member.to_string() == author)
+        if let (None, Some(signer)) = (self.member, self.signer) {
+            self.member = signer.member.to_string().as_bytes().try_into().ok();
+        }
+        self.member.is_some_and(|member| member.as_slice() == author.as_bytes())
     }
 }
 
