@@ -125,6 +125,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("index-root.md", "root/store/fixtures/values-6.bin"),
     ("index-root.md", "root/store/fixtures/values-7.bin"),
     ("index.md", "trunk/doc/fixtures/counters-v1.bin"),
+    ("index.md", "trunk/doc/fixtures/deferred-v1.bin"),
     ("index.md", "trunk/doc/fixtures/index-v4.bin"),
     ("key-wrap.md", "root/seal/fixtures/key-wrap-v1.bin"),
     ("lan-hint.md", "root/seal/fixtures/lan-hint-v2.bin"),
