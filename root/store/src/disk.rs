@@ -63,6 +63,12 @@ pub trait Disk: Send + Sync {
     /// Makes everything written to the file durable. After an error nothing is known about it.
     fn sync(&self, name: &str) -> io::Result<()>;
 
+    /// Writes the file's cached bytes to the device, so that a later sync does not delay the syncs
+    /// of other files. It promises no durability, but an error counts as a failed sync.
+    fn write_back(&self, _name: &str) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Fills as much of `buffer` as the file holds from `offset` on; returns how much that was.
     fn read_at(&self, name: &str, offset: u64, buffer: &mut [u8]) -> io::Result<usize>;
 

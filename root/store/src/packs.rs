@@ -24,7 +24,7 @@ use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
 use table::{Table, TableCache};
-use write::ActivePack;
+use write::ActivePacks;
 
 /// The largest pack. Its rewrite must fit into half of a disk's reserve.
 pub const PACK_BYTES_MAX: u64 = 16 << 20;
@@ -39,7 +39,7 @@ const DRAFT_SUFFIX: &str = ".pack.new";
 pub struct Packs {
     disk: Arc<dyn Disk>,
     bytes_max: u64,
-    active: Mutex<ActivePack>,
+    active: Mutex<ActivePacks>,
     /// Serializes rewrites and repairs.
     maintenance: Mutex<()>,
     /// Readers exclude the moment at which a pack is replaced or deleted.
@@ -68,7 +68,7 @@ impl Packs {
     pub(crate) fn open(disk: Arc<dyn Disk>, bytes_max: u64) -> io::Result<Self> {
         let mut names = disk.list()?;
         let next = names.iter().filter_map(|name| pack_number(name)?.checked_add(1));
-        let active = ActivePack::new(next.fold(NUMBER_FIRST, u32::max));
+        let active = ActivePacks::new(next.fold(NUMBER_FIRST, u32::max));
         names.retain(|name| name.ends_with(DRAFT_SUFFIX));
         crate::segments::remove(&*disk, &names);
         Ok(Self {
@@ -134,13 +134,18 @@ impl Packs {
         })
     }
 
+    /// Reads a block at its original offset without hashing it, for a caller that detects
+    /// corruption itself. After `None` or corruption, use [`crate::Store::read`], which finds
+    /// moved blocks and reports errors.
+    #[must_use]
+    pub fn read_unverified(&self, location: BlockLocation, cid: &Cid) -> Option<Vec<u8>> {
+        let (name, _files) = (pack_name(location.pack()?), self.reading());
+        self.read_unmoved(&name, location, cid).ok()?
+    }
+
     /// Tries the original offset, then the section headers, then a scan that skips corrupt bytes.
     fn find(&self, name: &str, hint: BlockLocation, cid: &Cid) -> io::Result<Option<Vec<u8>>> {
-        let mut stored = [0; Cid::BYTES];
-        self.disk.read_at(name, hint.offset.saturating_sub(Cid::BYTES as u64), &mut stored)?;
-        if stored[..] == cid.to_bytes()[..]
-            && let Some(data) = self.read_at(name, hint.offset, hint.bytes, cid)?
-        {
+        if let Some(data) = self.read_unmoved(name, hint, cid)?.filter(|data| cid.names(data)) {
             return Ok(Some(data));
         }
         for is_verified in [false, true] {
@@ -161,10 +166,29 @@ impl Packs {
         bytes: u32,
         cid: &Cid,
     ) -> io::Result<Option<Vec<u8>>> {
+        Ok(self.read_range(name, offset, bytes)?.filter(|data| cid.names(data)))
+    }
+
+    /// The unverified data at a block's original offset, if the section there has its CID.
+    fn read_unmoved(
+        &self,
+        name: &str,
+        at: BlockLocation,
+        cid: &Cid,
+    ) -> io::Result<Option<Vec<u8>>> {
+        let mut stored = [0; Cid::BYTES];
+        self.disk.read_at(name, at.offset.saturating_sub(Cid::BYTES as u64), &mut stored)?;
+        if stored[..] != cid.to_bytes()[..] {
+            return Ok(None);
+        }
+        self.read_range(name, at.offset, at.bytes)
+    }
+
+    fn read_range(&self, name: &str, offset: u64, bytes: u32) -> io::Result<Option<Vec<u8>>> {
         let mut data = vec![0; BLOCK_BYTES_READ_MAX.min(bytes as usize)];
         let count = self.disk.read_at(name, offset, &mut data)?;
         metrics::counter!("rhizome_store_read_bytes_total").increment(count as u64);
-        Ok((count == data.len() && cid.names(&data)).then_some(data))
+        Ok((count == data.len()).then_some(data))
     }
 
     fn reading(&self) -> RwLockReadGuard<'_, ()> {

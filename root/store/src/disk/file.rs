@@ -243,6 +243,10 @@ impl Disk for FileDisk {
         opened.check_name()
     }
 
+    fn write_back(&self, name: &str) -> io::Result<()> {
+        self.sync(name)
+    }
+
     fn read_at(&self, name: &str, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
         let opened = self.file(name)?;
         let rest = opened.end.map(|end| end.saturating_sub(offset));

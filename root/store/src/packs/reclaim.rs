@@ -11,8 +11,8 @@ use std::io::{self, ErrorKind};
 use std::sync::PoisonError;
 use std::sync::atomic::Ordering;
 
-/// A rewrite buffers this many bytes.
-const WRITE_BYTES: usize = 1 << 20;
+/// A rewrite writes back after this many bytes, because a journal sync may wait behind them.
+const WRITE_BYTES: usize = 512 << 10;
 
 /// The most CIDs in one liveness check, during which the replica's writes wait.
 const CHECKED_MAX: usize = 1024;
@@ -164,6 +164,9 @@ impl Packs {
             car::put_section(&mut buffer, cid, &data);
             if buffer.len() >= WRITE_BYTES || count == live.len() {
                 self.disk.append_to_free_room(to, &buffer)?;
+                if count < live.len() {
+                    self.disk.write_back(to)?;
+                }
                 buffer.clear();
             }
         }

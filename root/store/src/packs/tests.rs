@@ -191,3 +191,28 @@ fn a_block_that_is_stored_again_during_a_reclaim_goes_to_another_pack() {
     assert_eq!((freed.unwrap(), live.len()), (738 + 18, 1));
     assert_readable(&store, &live);
 }
+
+#[test]
+fn small_blocks_are_erased_without_copying_large_ones() {
+    let (disk, config) = (Arc::new(MemoryDisk::default()), SegmentsConfig::default());
+    let store = Store::open(disk, config, None, &mut |_, _, _| {}).unwrap().0;
+    let append = |block: Block| (block.clone(), store.packs().append(&[&block]).unwrap()[0]);
+    let large = |n| Block::raw(vec![n; 300_000]);
+    let all = [large(0), block(0), large(1), block(1)].map(append);
+    assert_eq!(reclaim(&store, &pick(&all, &[0, 2]), Reclaim::All).unwrap(), 2 * 738 + 18);
+    // The older of two active packs is closed for its rewrite too.
+    let live = [all[2].clone(), append(block(2))];
+    reclaim(&store, &live, Reclaim::All).unwrap();
+    assert_readable(&store, &[large(2), block(3)].map(append));
+    assert_readable(&store, &live);
+    assert_eq!(blocks_per_pack(&store), [1, 2, 1]);
+}
+
+#[test]
+fn an_unverified_read_never_returns_the_block_that_moved_to_its_offset() {
+    let (disk, all) = filled(4);
+    let store = open(disk);
+    reclaim(&store, &pick(&all, &[0, 2, 3]), Reclaim::All).unwrap();
+    let read = all.iter().map(|(block, at)| store.packs().read_unverified(*at, &block.cid));
+    assert_eq!(Vec::from_iter(read), [Some(block(0).bytes), None, None, None]);
+}

@@ -12,25 +12,44 @@ use std::sync::atomic::Ordering;
 /// Bounds the time to list a pack of small blocks.
 const BLOCKS_MAX: usize = 4096;
 
-/// The pack that receives appends. Its file exists once it has a block.
-pub(super) struct ActivePack {
+/// Appends with a block of this size have their own pack. Checkpoints consist of small blocks and
+/// die early, and erasing them should not copy large files.
+const LARGE_BYTES_MIN: usize = 256 << 10;
+
+/// The packs that receive appends.
+pub(super) struct ActivePacks {
+    next_number: u32,
+    /// For small and for large blocks.
+    by_size: [Option<ActivePack>; 2],
+}
+
+impl ActivePacks {
+    pub(super) const fn new(next_number: u32) -> Self {
+        Self { next_number, by_size: [None, None] }
+    }
+
+    /// The pack is closed unless the caller puts it back.
+    fn take(&mut self, size: usize) -> ActivePack {
+        self.by_size[size].take().unwrap_or_else(|| {
+            self.next_number += 1;
+            ActivePack { number: self.next_number - 1, bytes: 0, blocks: 0 }
+        })
+    }
+}
+
+/// Its file exists once it has a block.
+struct ActivePack {
     number: u32,
     bytes: u64,
     blocks: usize,
 }
 
 impl ActivePack {
-    pub(super) const fn new(number: u32) -> Self {
-        Self { number, bytes: 0, blocks: 0 }
-    }
-
-    const fn close(&mut self) {
-        *self = Self::new(self.number + 1);
-    }
-
     /// Encodes the first blocks that fit, and adds their locations.
     fn encode(&self, blocks: &[&Block], bytes_max: u64, added: &mut Vec<BlockLocation>) -> Vec<u8> {
         let mut buffer = if self.bytes == 0 { car::HEADER.to_vec() } else { Vec::new() };
+        let bytes: usize = blocks.iter().map(|it| car::HEAD_BYTES_MAX + it.bytes.len()).sum();
+        buffer.reserve(bytes.min(bytes_max.saturating_sub(self.bytes) as usize));
         for (count, block) in (self.blocks..BLOCKS_MAX).zip(blocks) {
             let end = self.bytes + (buffer.len() + car::HEAD_BYTES_MAX + block.bytes.len()) as u64;
             if count > 0 && end > bytes_max {
@@ -50,22 +69,20 @@ impl PackWriter for Packs {
             return Err(StoreError::TooLarge { cid: block.cid, bytes: block.bytes.len() }.into());
         }
         let priority = self.priority();
-        let (mut active, mut locations) = (lock(&self.active), Vec::with_capacity(blocks.len()));
+        let size = usize::from(blocks.iter().any(|block| block.bytes.len() >= LARGE_BYTES_MIN));
+        let (mut packs, mut locations) = (lock(&self.active), Vec::with_capacity(blocks.len()));
         while locations.len() < blocks.len() {
-            let done = locations.len();
+            let (mut active, done) = (packs.take(size), locations.len());
             let buffer = active.encode(&blocks[done..], self.bytes_max, &mut locations);
             if buffer.is_empty() {
-                active.close();
                 continue;
             }
             let end = Some(active.bytes).filter(|bytes| *bytes > 0);
-            if let Err(error) = self.write(&pack_name(active.number), end, &buffer, priority) {
-                // The end of the file is uncertain now.
-                active.close();
-                return Err(refusal(error).into());
-            }
+            // After a failure the pack stays closed, because its end is uncertain.
+            self.write(&pack_name(active.number), end, &buffer, priority).map_err(refusal)?;
             active.bytes += buffer.len() as u64;
             active.blocks += locations.len() - done;
+            packs.by_size[size] = Some(active);
         }
         Ok(locations)
     }
@@ -97,9 +114,10 @@ impl PackWriter for Packs {
 impl Packs {
     /// Ensures that no new block is appended to this pack.
     pub(super) fn close(&self, pack: u32) {
-        let mut active = lock(&self.active);
-        if active.number <= pack {
-            *active = ActivePack::new(pack + 1);
+        let mut packs = lock(&self.active);
+        packs.next_number = packs.next_number.max(pack + 1);
+        for active in &mut packs.by_size {
+            active.take_if(|active| active.number == pack);
         }
     }
 

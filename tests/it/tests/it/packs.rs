@@ -27,13 +27,13 @@ async fn freeing_one_attachment_rewrites_only_its_pack() {
     let world = World::new();
     let laptop = lone_laptop(&world).await;
     let (kept, picture) = import(&world, &laptop, "kept", 18 * MIB).await;
-    let (deleted, _) = import(&world, &laptop, "deleted", MIB / 8).await;
+    let (deleted, _) = import(&world, &laptop, "deleted", MIB / 2).await;
     let packs = store_files(&laptop, "pack");
     let inodes = || Vec::from_iter(packs.iter().map(|pack| pack.metadata().unwrap().ino()));
     let (before, bytes) = (inodes(), stored(&laptop).await);
     delete_and_forget(&laptop, &deleted).await;
     assert_eq!(Vec::from_iter(before.iter().zip(inodes()).map(|(a, b)| *a == b)), [true, false]);
-    assert!(stored(&laptop).await < bytes - MIB / 10);
+    assert!(stored(&laptop).await < bytes - MIB * 9 / 20);
     assert_intact_after_rebuild(&laptop).await;
     assert_attachment(&laptop, &kept, &picture).await;
 }

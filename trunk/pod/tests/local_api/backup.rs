@@ -77,9 +77,13 @@ async fn beside_another_identity(bad: &Path, whole: &Path, words: &Secret) {
 pub fn damage_block(pod: &TestPod, block: &[u8]) {
     let identity = std::fs::read_dir(pod.dir.path().join("identities")).unwrap();
     let folder = identity.map(|one| one.unwrap().path()).find(|one| one.is_dir()).unwrap();
-    let pack = folder.join("store/segments/1000000001.pack");
-    let mut bytes = std::fs::read(&pack).unwrap();
-    let at = bytes.windows(block.len()).position(|one| one == block).unwrap();
+    let files = std::fs::read_dir(folder.join("store/segments")).unwrap();
+    let found = files.map(|one| one.unwrap().path()).find_map(|pack| {
+        let bytes = std::fs::read(&pack).unwrap();
+        let at = bytes.windows(block.len()).position(|one| one == block)?;
+        Some((pack, bytes, at))
+    });
+    let (pack, mut bytes, at) = found.unwrap();
     bytes[at] ^= 1;
     std::fs::write(pack, bytes).unwrap();
 }
