@@ -22,6 +22,7 @@ pub use cid::{Cid, CidError, Codec};
 pub use gather::Gather;
 pub use kind::{Version, peek_kind, peek_version};
 pub use link::{Link, Open, OpenError, Seal};
+pub use sha256::Sha256;
 pub use sort::SharedSort;
 
 /// Most bytes of a block we write. IPFS implementations exchange blocks up to 2 MiB; half of that

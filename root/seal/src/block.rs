@@ -182,9 +182,23 @@ pub fn open_block(
     if cid.codec() != Codec::Raw || !cid.names(bytes) {
         return Err(OpenBlockError::Name);
     }
-    let (frame, tag) = bytes.split_last_chunk::<TAG_BYTES>().ok_or(OpenBlockError::Tag)?;
-    let mut frame = frame.to_vec();
-    cipher::open(key, &[0; 24], &[], &mut frame, tag).map_err(|_| OpenBlockError::Tag)?;
+    decrypt_block(key, bytes.to_vec(), bytes_max)
+}
+
+/// Decrypts a block whose CID was verified when it was read or stored. The tag detects later
+/// corruption, but a key holder can forge it: bytes from a peer need [`open_block`].
+///
+/// # Errors
+///
+/// Fails if the tag or the frame is invalid, or the plaintext exceeds `bytes_max`.
+pub fn decrypt_block(
+    key: &[u8; 32],
+    mut frame: Vec<u8>,
+    bytes_max: usize,
+) -> Result<Vec<u8>, OpenBlockError> {
+    let tag = *frame.last_chunk::<TAG_BYTES>().ok_or(OpenBlockError::Tag)?;
+    frame.truncate(frame.len() - TAG_BYTES);
+    cipher::open(key, &[0; 24], &[], &mut frame, &tag).map_err(|_| OpenBlockError::Tag)?;
     read_frame(frame, bytes_max)
 }
 

@@ -3,8 +3,8 @@
 use crate::disk::{Disk, DiskError, Found, Source};
 use crate::report::{Observer, Pause, Progress, Reason};
 use crate::store::{Store, StoreError};
+use rhizome_block::Sha256;
 use rhizome_files::{BlobRef, Digest, Kind, RelPath, Version};
-use sha2::{Digest as _, Sha256};
 use std::io::{self, Read};
 
 /// Why one file's transfer did not finish.
@@ -157,7 +157,7 @@ impl<'a> Checked<'a> {
         expected: Option<Digest>,
         observer: &'a mut dyn Observer,
     ) -> Self {
-        let hasher = Sha256::new();
+        let hasher = Sha256::default();
         Self { inner, path, remaining: size, expected, observer, hasher, failure: None }
     }
 
@@ -170,14 +170,14 @@ impl<'a> Checked<'a> {
         }
         match self.failure {
             Some(failure) => Err(failure),
-            None => Ok((Digest(self.hasher.finalize().into()), result?)),
+            None => Ok((Digest(self.hasher.finalize()), result?)),
         }
     }
 
     fn accept(&mut self, bytes: &[u8]) -> Result<(), Failure> {
         let count = bytes.len() as u64;
         self.hasher.update(bytes);
-        let hash = || Digest(self.hasher.clone().finalize().into());
+        let hash = || Digest(self.hasher.clone().finalize());
         let is_wrong = match count {
             0 => self.remaining > 0 || self.expected.is_some_and(|expected| expected != hash()),
             _ => count > self.remaining,

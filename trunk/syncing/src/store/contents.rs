@@ -11,8 +11,8 @@ use rhizome_home::blocking::lock;
 use rhizome_log::Overlay;
 use rhizome_node::file_cache::{Holders, Placement, fetch_blocks, trim_if_due};
 use rhizome_node::{Identity, api_error};
-use rhizome_replica::{Access, ReplicaError, WANT_MAX, has_block, read_block};
-use rhizome_seal::open_block;
+use rhizome_replica::{Access, ReplicaError, WANT_MAX, block_location, has_block, read_block};
+use rhizome_seal::{OpenBlockError, decrypt_block, open_block};
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read};
 use std::sync::{Arc, Mutex};
@@ -214,6 +214,15 @@ impl Contents {
         self.with_access(|access| has_block(access, cid))
     }
 
+    /// Skips hashing a block that was verified when it was stored. Its tag detects corruption, and
+    /// the engine checks the file's hash. After `None`, [`Self::block`] finds the cause.
+    fn decrypt_packed(&self, link: &Link) -> Option<Vec<u8>> {
+        let handle = &self.replica.handle;
+        let location = block_location(handle.index(), &link.cid).ok()??;
+        let encrypted = handle.store().packs().read_unverified(location, &link.cid)?;
+        decrypt_block(&link.key, encrypted, BLOCK_BYTES_MAX).ok()
+    }
+
     fn block(&self, cid: &Cid) -> io::Result<Vec<u8>> {
         if let Ok(Some(block)) = self.with_access(|access| read_block(access, cid)) {
             return Ok(block);
@@ -247,6 +256,12 @@ impl Read for Reader<'_> {
                 continue;
             }
             for cid in self.walk.wanted(1) {
+                let packed = self.walk.supply(&cid, &[], &mut |link, _| {
+                    Ok(self.contents.decrypt_packed(link).ok_or(OpenBlockError::Tag)?)
+                });
+                if packed.is_ok() {
+                    continue;
+                }
                 let supplied =
                     self.walk.supply(&cid, &self.contents.block(&cid)?, &mut |link, sealed| {
                         Ok(open_block(&link.cid, &link.key, sealed, BLOCK_BYTES_MAX)?)

@@ -3,7 +3,7 @@
 //! expiry can tell its blocks from the manifest alone.
 
 use super::{Condition, FILE_BYTES_MAX, blocks_of, store_error};
-use rhizome_api::format;
+use rhizome_api::{ApiError, format};
 use rhizome_files::BlobRef;
 use rhizome_folder::StoreError;
 use rhizome_home::disk_space::folder_bytes;
@@ -13,6 +13,7 @@ use rhizome_node::documents::attachments::{Sealer, Sealing};
 use rhizome_replica::PinSet;
 use std::io::{ErrorKind, Read};
 use std::sync::Arc;
+use std::thread;
 use tokio::runtime;
 
 /// A set ends at this many blocks. A peer acknowledges only whole sets.
@@ -39,6 +40,8 @@ pub(super) struct Uploads {
     /// While it exists, the pod collects no attachment.
     sealer: Option<Sealer>,
     set: Option<OpenSet>,
+    /// The set of the last large file, which is stored while the next one is encrypted.
+    previous: Option<OpenSet>,
     /// The failure of a set whose references the engine already has.
     failure: Option<StoreError>,
     /// The estimated size of the replica, if it was needed since the last commit.
@@ -54,8 +57,8 @@ struct OpenSet {
 
 impl Uploads {
     pub fn new(replica: Arc<Identity>, runtime: runtime::Handle) -> Self {
-        let (sealer, set, failure, stored_bytes, buffer) = Default::default();
-        Self { replica, runtime, sealer, set, failure, stored_bytes, buffer }
+        let (sealer, set, previous, failure, stored_bytes, buffer) = Default::default();
+        Self { replica, runtime, sealer, set, previous, failure, stored_bytes, buffer }
     }
 
     /// Adds a file of `size` bytes.
@@ -76,7 +79,8 @@ impl Uploads {
 
     fn write_large(&mut self, size: u64, contents: &mut dyn Read) -> Result<BlobRef, StoreError> {
         let mut sealing = self.sealer()?.begin_as(PinSet::files);
-        let written = self.fill(&mut sealing, size, contents);
+        let written =
+            self.pin_previous_during(|uploads| uploads.fill(&mut sealing, size, contents));
         if written.is_err() {
             sealing.abandon();
         }
@@ -84,7 +88,24 @@ impl Uploads {
         if !sealing.has_failed() {
             written?;
         }
-        sealing.finish(MEDIA_TYPE, None).map_err(|error| store_error(&error))
+        if size > SET_BYTES_MAX || sealing.has_failed() {
+            return sealing.finish(MEDIA_TYPE, None).map_err(|error| store_error(&error));
+        }
+        let blob = sealing.end_file(MEDIA_TYPE, None);
+        self.previous = Some(OpenSet { sealing, blocks: blocks_of(size), bytes: size });
+        Ok(blob)
+    }
+
+    fn pin_previous_during(
+        &mut self,
+        work: impl FnOnce(&mut Self) -> Result<(), StoreError>,
+    ) -> Result<(), StoreError> {
+        let Some(previous) = self.previous.take() else { return work(self) };
+        let (worked, pinned) = thread::scope(|scope| {
+            let pinning = scope.spawn(move || previous.sealing.pin());
+            (work(self), pinning.join().expect("pinning does not panic"))
+        });
+        self.note_failure(pinned).and(worked)
     }
 
     fn write_small(&mut self, size: u64, contents: &mut dyn Read) -> Result<BlobRef, StoreError> {
@@ -111,7 +132,7 @@ impl Uploads {
 
     /// Makes all files durable. The result protects them until their versions are written.
     pub fn finish(&mut self) -> Result<Option<Sealer>, StoreError> {
-        let pinned = self.pin();
+        let pinned = self.pin_previous_during(Self::pin);
         let (sealer, failure) = (self.sealer.take(), self.failure.take());
         (self.stored_bytes, self.buffer) = (None, Vec::new());
         pinned.and(failure.map_or(Ok(sealer), Err))
@@ -122,7 +143,7 @@ impl Uploads {
             let limit = format::bytes(FILE_BYTES_MAX);
             return Err(StoreError::Content(format!("the file is larger than {limit}")));
         }
-        let unwritten = self.set.as_ref().map_or(0, |set| set.bytes);
+        let unwritten: u64 = self.set.iter().chain(&self.previous).map(|set| set.bytes).sum();
         let free = fs4::available_space(self.replica.home.dir());
         if free.is_ok_and(|free| free < unwritten + size + RESERVE_BYTES) {
             return Err(StoreError::Full);
@@ -190,6 +211,10 @@ impl Uploads {
 
     fn pin(&mut self) -> Result<(), StoreError> {
         let pinned = self.set.take().map_or(Ok(()), |set| set.sealing.pin());
+        self.note_failure(pinned)
+    }
+
+    fn note_failure(&mut self, pinned: Result<(), ApiError>) -> Result<(), StoreError> {
         pinned.map_err(|error| self.failure.insert(store_error(&error)).clone())
     }
 }
