@@ -12,13 +12,20 @@ use rhizome_node::{Identity, api_error};
 use rhizome_replica::{Access, Manifest, read_block};
 use rhizome_store::has_room_for;
 use std::sync::Arc;
-use tokio::task::{block_in_place, spawn_blocking};
+use tokio::task::{JoinHandle, block_in_place, spawn_blocking};
 
 /// Blocks per batch: up to 16 MiB.
 const BATCH_BLOCKS: usize = 16;
 
 /// The threads that read and hash one batch.
 const THREADS: usize = 4;
+
+/// After blocks of at most this mean size, a thread reads many ahead while the caller writes.
+const SMALL_BYTES_MAX: usize = 16 << 10;
+
+/// Reading ahead stops at either limit.
+const AHEAD_BLOCKS: usize = 256;
+const AHEAD_BYTES: usize = 4 << 20;
 
 /// The unread blocks of a checkpoint or an attachment.
 pub struct SetReader {
@@ -27,6 +34,8 @@ pub struct SetReader {
     manifest: Block,
     is_file_set: bool,
     unread: std::vec::IntoIter<Cid>,
+    /// Reads the first blocks of `unread`.
+    ahead: Option<JoinHandle<Vec<Block>>>,
 }
 
 impl SetReader {
@@ -48,7 +57,14 @@ impl SetReader {
         };
         unread.retain(|cid| !is_copied(cid));
         let (is_file_set, unread) = (manifest.is_file_set(), unread.into_iter());
-        Ok(Self { identity, spool, manifest: Block { cid, bytes }, is_file_set, unread })
+        Ok(Self {
+            identity,
+            spool,
+            manifest: Block { cid, bytes },
+            is_file_set,
+            unread,
+            ahead: None,
+        })
     }
 
     /// The set's manifest, which is in no batch.
@@ -63,13 +79,33 @@ impl SetReader {
     ///
     /// Fails with [`Problem::DAMAGED`] if no intact copy of a block is available.
     pub async fn next_batch(&mut self) -> Result<Option<Vec<Block>>, ApiError> {
-        let cids: Vec<Cid> = self.unread.by_ref().take(BATCH_BLOCKS).collect();
-        if cids.is_empty() {
+        if self.unread.as_slice().is_empty() {
             return Ok(None);
         }
+        let mut blocks = match self.ahead.take() {
+            Some(task) => task.await.map_err(|error| api_error::internal(&error))?,
+            None => Vec::new(),
+        };
+        self.unread.by_ref().take(blocks.len()).for_each(drop);
+        if blocks.is_empty() {
+            blocks = self.read_batch().await?;
+        }
+        let bytes: usize = blocks.iter().map(|block| block.bytes.len()).sum();
+        if bytes <= blocks.len() * SMALL_BYTES_MAX && self.unread.len() > 0 {
+            let cids = self.unread.as_slice().iter().copied().take(AHEAD_BLOCKS).collect();
+            let identity = Arc::clone(&self.identity);
+            self.ahead = Some(spawn_blocking(move || read_ahead(&identity, cids)));
+        }
+        Ok(Some(blocks))
+    }
+
+    async fn read_batch(&mut self) -> Result<Vec<Block>, ApiError> {
+        let cids: Vec<Cid> = self.unread.by_ref().take(BATCH_BLOCKS).collect();
         let spawn = |cids: &[Cid]| {
             let (identity, cids) = (Arc::clone(&self.identity), cids.to_vec());
-            spawn_blocking(move || read_stored(&identity, cids))
+            spawn_blocking(move || {
+                Vec::from_iter(cids.into_iter().map(|cid| (cid, read_stored(&identity, &cid))))
+            })
         };
         let tasks: Vec<_> = cids.chunks(cids.len().div_ceil(THREADS)).map(spawn).collect();
         let (mut blocks, mut remote) = (Vec::new(), Vec::new());
@@ -85,7 +121,7 @@ impl SetReader {
         if !remote.is_empty() {
             blocks.extend(self.fetch(remote).await?);
         }
-        Ok(Some(blocks))
+        Ok(blocks)
     }
 
     /// The actor knows where a compaction moved a block, has damage repaired, and reports errors.
@@ -111,11 +147,25 @@ impl SetReader {
     }
 }
 
+/// Stops before the first unreadable block, which [`SetReader::read_batch`] then handles.
+fn read_ahead(identity: &Identity, cids: Vec<Cid>) -> Vec<Block> {
+    let (mut blocks, mut total) = (Vec::new(), 0);
+    for cid in cids {
+        let Some(bytes) = read_stored(identity, &cid) else { break };
+        total += bytes.len();
+        blocks.push(Block { cid, bytes });
+        if total >= AHEAD_BYTES {
+            break;
+        }
+    }
+    blocks
+}
+
 /// Bypasses the actor, so that writes do not wait. The store checks the hashes.
-fn read_stored(identity: &Identity, cids: Vec<Cid>) -> Vec<(Cid, Option<Vec<u8>>)> {
+fn read_stored(identity: &Identity, cid: &Cid) -> Option<Vec<u8>> {
     let handle = &identity.handle;
     let access = Access { index: &mut Overlay::new(handle.index()), blocks: handle.store() };
-    cids.into_iter().map(|cid| (cid, read_block(&access, &cid).ok().flatten())).collect()
+    read_block(&access, cid).ok().flatten()
 }
 
 fn spooled(spool: &Spool, cid: &Cid) -> Result<Option<Vec<u8>>, ApiError> {
