@@ -104,6 +104,48 @@ pub struct AttachmentRequest {
     pub length: Option<u64>,
 }
 
+/// The most attachment bytes of one document that `file.batch` returns.
+pub const BATCH_DOCUMENT_BYTES_MAX: u64 = 256 << 10;
+
+/// The most attachment bytes in one `file.batch` response.
+pub const BATCH_BYTES_MAX: u64 = 4 << 20;
+
+/// Reads the small attachments of many documents. Bindings do not apply.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct ReadBatchRequest {
+    /// The app name. Defaults to the pod's own app.
+    #[serde(default)]
+    pub app: Option<String>,
+    /// The document paths.
+    pub paths: Vec<String>,
+}
+
+/// Up to 4 MiB of attachments. A document is omitted unless all of its attachments are readable on
+/// this device and total at most 256 KiB. `file.save` fetches the others, or reports why it cannot.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct ReadBatchAnswer {
+    /// The attachments, in the order of their documents.
+    pub files: Vec<InlineFile>,
+}
+
+/// An attachment with its contents.
+#[derive(Clone, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct InlineFile {
+    /// The document that refers to it.
+    pub document: String,
+    /// The file name that `file.save` would give it, without folders.
+    pub name: String,
+    /// The referencing field, such as `attachments.0.content`.
+    pub field: String,
+    /// The original import path, if known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
+    /// Identifies the contents.
+    pub contents: Contents,
+    /// The contents, in base64.
+    pub data: String,
+}
+
 /// Restores missing attachments from files on the pod's computer. Ignores other files and changes
 /// no documents.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]

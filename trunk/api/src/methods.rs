@@ -714,6 +714,9 @@ methods! {
     /// Reads a range of a document's attachment.
     FileRead = "file.read": file::AttachmentRequest => files::ReadAnswer
         { apps: Paths, space: Bindable(Plain), lens: Refused, console: No, audit: No };
+    /// Reads the small attachments of many documents at once.
+    FileBatch = "file.batch": file::ReadBatchRequest => file::ReadBatchAnswer
+        { apps: No, space: Named, lens: No, console: No, audit: No };
     /// Restores missing attachments from their original files.
     FileMend = "file.mend": file::MendRequest => file::MendAnswer
         { apps: No, space: Named, lens: No, console: No, audit: No };

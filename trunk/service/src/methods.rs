@@ -112,6 +112,7 @@ fn register_documents(features: &mut Features) {
         stream FileSave => rhizome_node::documents::attachments::save;
         plain FileRead => data::read_attachment;
         plain FileStore => rhizome_node::documents::attachments::store;
+        plain FileBatch => rhizome_node::documents::attachments::read_batch;
         plain FileMend => rhizome_node::documents::attachments::mend;
     }
 }

@@ -1,6 +1,8 @@
 //! What `rhizome export` makes of what was imported.
 
 use crate::support::{World, lone_laptop, rhizome};
+use rhizome_api::FileBatch;
+use rhizome_api::file::ReadBatchRequest;
 use serde_json::{Value as Json, json};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -188,4 +190,28 @@ async fn a_table_is_exported_in_the_order_of_its_latest_import() {
     assert!(String::from_utf8(summary).unwrap().starts_with("8 documents"));
     let array = format!("{IMPORT_SAMPLES}/cases/array.json");
     assert!(run(&["data", "import", &array]).contains("2 documents written"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn attachments_beyond_the_limits_of_a_batch_are_exported_too() {
+    let world = World::new();
+    let laptop = lone_laptop(&world).await;
+    let at = |name: &str| world.dir().join(name).display().to_string();
+    let picture = |n: u8| vec![n; if n == 0 { 300_000 } else { 250_000 }];
+    std::fs::create_dir(at("vault")).unwrap();
+    for n in 0..19 {
+        std::fs::write(at(&format!("vault/{n}.md")), format!("![]({n}.png)")).unwrap();
+        std::fs::write(at(&format!("vault/{n}.png")), picture(n)).unwrap();
+    }
+    succeed(&laptop.dir, &["import", "markdown", &at("vault")]);
+    let mut paths = vec!["notes/absent".to_owned()];
+    for line in succeed(&laptop.dir, &["data", "export", "notes"]).lines() {
+        paths.push(serde_json::from_str::<Json>(line).unwrap()["path"].as_str().unwrap().into());
+    }
+    let files = laptop.ask::<FileBatch>(&ReadBatchRequest { app: None, paths }).await.files;
+    assert_eq!((files.len(), files.iter().any(|file| file.name == "0.png")), (16, false));
+    assert!(succeed(&laptop.dir, &["export", &at("out")]).contains("19 files"));
+    for n in 0..19 {
+        assert!(std::fs::read(at(&format!("out/notes/vault/{n}.png"))).unwrap() == picture(n));
+    }
 }

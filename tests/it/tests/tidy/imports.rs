@@ -471,6 +471,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/cli",
         &[
+            "trunk/directory",
             "trunk/files",
             "trunk/fleet",
             "trunk/mount",

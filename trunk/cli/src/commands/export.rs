@@ -6,6 +6,7 @@
 
 mod archive;
 pub(crate) mod attachments;
+mod batch;
 mod documents;
 pub(super) mod fields;
 pub(crate) mod folders;
@@ -22,6 +23,7 @@ use crate::look::clean_line;
 use crate::platform::asked_to_end;
 use crate::progress::Progress;
 use crate::render;
+use batch::Batch;
 use clap::Args;
 use documents::Documents;
 use notes::Notes;
@@ -185,20 +187,25 @@ async fn write(
     let mut lines = File::open(target.place(DOCUMENTS)).map_err(failed)?;
     let (mut notes, mut records) = (Notes::new(documents, origins), Records::default());
     index.sort_unstable();
-    for (at, (_, offset, length)) in (1..).zip(index) {
-        let document = read_line(&mut lines, offset, length).map_err(failed)?;
-        let (app, path) = (&document.app, &document.path);
-        let may_be_row = !notes.origins.is_note(app, path) && !notes.origins.is_record(path);
-        if !(may_be_row && tables.write(target, &document)?) {
-            notes.write(target, &document, &mut done).await?;
-            let format = notes.origins.format(app, path);
-            if let Some(format) = format.or_else(|| records::native_format(&document)) {
-                records.add(format, &document, (target, &notes.attachments), &mut done)?;
+    let (mut unread, mut at) = (index.into_iter().map(|it| (it.1, it.2)).peekable(), 0);
+    while unread.peek().is_some() {
+        for (document, files) in
+            read_batch(&mut lines, &mut unread, &notes)?.fetch(&notes.documents).await?
+        {
+            let (app, path) = (&document.app, &document.path);
+            let may_be_row = !notes.origins.is_note(app, path) && !notes.origins.is_record(path);
+            if !(may_be_row && tables.write(target, &document)?) {
+                notes.write(target, &document, files, &mut done).await?;
+                let format = notes.origins.format(app, path);
+                if let Some(format) = format.or_else(|| records::native_format(&document)) {
+                    records.add(format, &document, (target, &notes.attachments), &mut done)?;
+                }
             }
+            at += 1;
+            progress.set(at, Some(done.documents), 0);
+            // Ctrl-C is heard between two documents.
+            tokio::task::yield_now().await;
         }
-        progress.set(at, Some(done.documents), 0);
-        // Ctrl-C is heard between two documents.
-        tokio::task::yield_now().await;
     }
     tables.warn_of_unfit(context);
     done.tables = tables.finish()?;
@@ -207,6 +214,24 @@ async fn write(
     progress.finish();
     done.renamed = std::mem::take(&mut target.renamed);
     Ok(done)
+}
+
+/// Reads the next lines, given their offsets and lengths.
+fn read_batch(
+    lines: &mut File,
+    unread: &mut impl Iterator<Item = (u64, usize)>,
+    notes: &Notes,
+) -> Result<Batch, ApiError> {
+    let mut batch = Batch::default();
+    while !batch.is_full()
+        && let Some((offset, length)) = unread.next()
+    {
+        let document = read_line(lines, offset, length);
+        let document = document.map_err(|error| unwritten(DOCUMENTS.as_ref(), &error))?;
+        let wanted_bytes = notes.wanted_bytes(&document)?;
+        batch.add(document, length, wanted_bytes);
+    }
+    Ok(batch)
 }
 
 fn read_line(file: &mut File, offset: u64, length: usize) -> std::io::Result<ExportDocument> {

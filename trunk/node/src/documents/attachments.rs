@@ -4,6 +4,7 @@
 //! its name, which came from wherever it was imported, leads nowhere else. One that is in the
 //! folder already is not there twice, so whoever was interrupted says the same again.
 
+mod batch;
 mod leftovers;
 mod mend;
 mod patience;
@@ -12,6 +13,7 @@ mod sealing;
 mod store;
 
 pub use crate::file_cache::fetch_blocks;
+pub use batch::read_batch;
 pub use leftovers::Leftovers;
 pub use mend::{Mending, mend};
 pub use patience::Patience;
@@ -28,13 +30,12 @@ use rhizome_api::file::{Contents, SaveAnswer, SaveEvent, SaveRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::tree::{TreeError, TreeRef, Walk as Tree};
-use rhizome_block::{BLOCK_BYTES_MAX, Link};
+use rhizome_block::{BLOCK_BYTES_MAX, Link, Sha256};
 use rhizome_home::atomic_file::Draft;
 use rhizome_home::clock;
 use rhizome_request::walk::Walk;
 use rhizome_schema::{BlobRef, DocPath, Fields};
 use rhizome_seal::open_block;
-use sha2::{Digest, Sha256};
 use std::collections::BTreeSet;
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -209,7 +210,7 @@ async fn fill(
     file: &mut (dyn Write + Send),
     blob: &BlobRef,
 ) -> Result<String, Unsaved> {
-    let mut hash = Sha256::new();
+    let mut hash = Sha256::default();
     let link = Link { cid: blob.link, key: blob.key };
     let mut tree = Tree::new(TreeRef { link, bytes: blob.bytes, depth: blob.depth }, u64::MAX)?;
     // Nobody comes any more who was not found when the pod started.

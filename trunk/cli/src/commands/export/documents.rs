@@ -90,7 +90,12 @@ impl Documents {
         }
     }
 
-    fn source(&self, document: &ExportDocument) -> &str {
+    pub(super) fn client_of(&self, source: &str) -> &Client {
+        &self.clients[source]
+    }
+
+    /// The id of the space that a document is read from.
+    pub(super) fn source(&self, document: &ExportDocument) -> &str {
         let mut available = self.bindings.iter().filter(|it| self.clients.contains_key(&it.space));
         let bound =
             available.find(|it| it.app == document.app && is_within(&document.path, &it.path));

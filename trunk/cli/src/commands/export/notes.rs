@@ -6,8 +6,9 @@ use super::documents::Documents;
 use super::fields;
 use super::origins::Origins;
 use super::target::{Target, unwritten};
+use data_encoding::BASE64;
 use rhizome_api::data::ExportDocument;
-use rhizome_api::file::{Contents, SaveEvent, SaveRequest};
+use rhizome_api::file::{Contents, InlineFile, SaveEvent, SaveRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{ApiError, FileSave, Problem};
 use rhizome_import::{
@@ -30,7 +31,7 @@ const ARRIVED: &str = "arrived";
 
 /// Writes notes.
 pub(super) struct Notes {
-    documents: Documents,
+    pub(super) documents: Documents,
     pub(super) origins: Origins,
     /// The files that have their places. Many notes show one picture.
     placed: HashMap<String, Vec<BlobRef>>,
@@ -38,12 +39,23 @@ pub(super) struct Notes {
     pub(super) attachments: Attachments,
 }
 
-/// A file that the pod wrote for a document.
+/// A file that the pod wrote or sent for a document.
 struct Arrived {
     field: String,
     path: Option<String>,
+    /// Only a name if there is `data`.
     file: PathBuf,
+    data: Option<Vec<u8>>,
     contents: Option<Contents>,
+}
+
+impl Arrived {
+    fn inline(file: InlineFile) -> Result<Self, ApiError> {
+        let InlineFile { field, path, name, contents, data, .. } = file;
+        let data = BASE64.decode(data.as_bytes());
+        let data = data.map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?;
+        Ok(Self { field, path, file: name.into(), data: Some(data), contents: Some(contents) })
+    }
 }
 
 impl Notes {
@@ -51,11 +63,28 @@ impl Notes {
         Self { documents, origins, placed: HashMap::new(), attachments: Attachments::default() }
     }
 
+    /// The size of a document's attachments, if [`Self::write`] can use them inline.
+    pub(super) fn wanted_bytes(&self, document: &ExportDocument) -> Result<Option<u64>, ApiError> {
+        let (_, blobs) = fields::of(document)?;
+        if blobs.is_empty() || BlobRef::from_value(&value_of(document, "body")).is_ok() {
+            return Ok(None);
+        }
+        let folder = format!("{NOTES}/{}", self.origins.folder(&document.app, &document.path));
+        let bytes = blobs.iter().map(|blob| blob.bytes).fold(0, u64::saturating_add);
+        Ok(self.has_new(&blobs, &shown(document, &folder)).then_some(bytes))
+    }
+
+    fn has_new(&self, blobs: &[BlobRef], shown: &[(String, BlobRef)]) -> bool {
+        blobs.iter().any(|blob| !shown.iter().any(|(_, known)| known == blob))
+            || shown.iter().any(|(path, blob)| !self.is_placed(path, blob))
+    }
+
     /// Writes whatever a document is beside its line of JSON.
     pub(super) async fn write(
         &mut self,
         target: &mut Target,
         document: &ExportDocument,
+        inline: Vec<InlineFile>,
         done: &mut Exported,
     ) -> Result<(), ApiError> {
         let (mut fields, blobs) = fields::of(document)?;
@@ -68,10 +97,8 @@ impl Notes {
         let folder = self.origins.folder(&document.app, &document.path).to_owned();
         let folder = format!("{}/{folder}", if is_note { NOTES } else { FILES });
         let shown = shown(document, &folder);
-        let is_new = blobs.iter().any(|blob| !shown.iter().any(|(_, known)| known == blob))
-            || shown.iter().any(|(path, blob)| !self.is_placed(path, blob));
-        let mut arrived = match is_new {
-            true => self.fetch_all(target, document, &blobs, done).await?,
+        let mut arrived = match self.has_new(&blobs, &shown) {
+            true => self.fetch_all(target, document, &blobs, inline, done).await?,
             false => Vec::new(),
         };
         let body = arrived.iter().position(|one| is_note && one.field == "body");
@@ -102,10 +129,14 @@ impl Notes {
         target: &Target,
         document: &ExportDocument,
         blobs: &[BlobRef],
+        inline: Vec<InlineFile>,
         done: &mut Exported,
     ) -> Result<Vec<Arrived>, ApiError> {
         let named = done.missing.len();
-        let arrived = self.fetch(target, document, done).await?;
+        let arrived = match inline.is_empty() {
+            true => self.fetch(target, document, done).await?,
+            false => inline.into_iter().map(Arrived::inline).collect::<Result<_, _>>()?,
+        };
         let contents = arrived.iter().filter_map(|one| one.contents.as_ref());
         let links: BTreeSet<&String> = contents.map(|contents| &contents.link).collect();
         let is_gone = |blob: &BlobRef| !links.contains(&blob.link.to_string());
@@ -140,7 +171,13 @@ impl Notes {
             };
             match next {
                 Next::Event(SaveEvent::Saved { file, field, path, contents, .. }) => {
-                    arrived.push(Arrived { field, path, file: to.join(file), contents });
+                    arrived.push(Arrived {
+                        field,
+                        path,
+                        file: to.join(file),
+                        data: None,
+                        contents,
+                    });
                 }
                 Next::Done(answer) => {
                     done.missing.extend(answer.missing);
@@ -175,7 +212,10 @@ impl Notes {
         if blob.is_some_and(|blob| self.is_placed(&wanted, blob)) {
             return Ok(None);
         }
-        let name = target.take(&one.file, &wanted)?;
+        let name = match &one.data {
+            Some(data) => target.write(data, &wanted)?,
+            None => target.take(&one.file, &wanted)?,
+        };
         self.attachments.add(&name, one.contents.as_ref());
         if let Some(blob) = blob {
             self.placed.entry(wanted).or_default().push(blob.clone());

@@ -4,11 +4,12 @@
 use super::archive;
 use crate::commands::snapshot::absolute;
 use rhizome_api::{ApiError, Problem, word};
+use rhizome_directory::sync_paths;
 use rhizome_import::disk_path;
 use serde::Serialize;
 use std::collections::HashMap;
 use std::fs::{self, File};
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use tempfile::TempDir;
 
@@ -37,6 +38,8 @@ pub(crate) struct Target {
     any_name: bool,
     /// The next number for names that occur again, in small letters.
     numbers: HashMap<String, u64>,
+    /// The files that [`Self::finish`] makes durable.
+    unsynced: Vec<PathBuf>,
     /// What was renamed.
     pub(crate) renamed: Vec<Renamed>,
 }
@@ -76,6 +79,7 @@ impl Target {
             made: !exists && !is_archive,
             unfinished: Some(unfinished),
             numbers: HashMap::new(),
+            unsynced: Vec::new(),
             renamed: Vec::new(),
             to,
             is_archive,
@@ -193,6 +197,14 @@ impl Target {
         Ok(name)
     }
 
+    /// Writes a file that is durable once the export is finished. Returns its name.
+    pub(super) fn write(&mut self, contents: &[u8], path: &str) -> Result<String, ApiError> {
+        let (mut file, name) = self.create(path)?;
+        file.write_all(contents).map_err(|error| unwritten(&self.to.join(&name), &error))?;
+        self.unsynced.push(self.place(&name));
+        Ok(name)
+    }
+
     /// Gives everything its name.
     pub(crate) async fn finish(&mut self) -> Result<(), ApiError> {
         let done = match self.is_archive {
@@ -202,7 +214,11 @@ impl Target {
                 let packing = tokio::task::spawn_blocking(move || archive::pack(&folder, &to));
                 packing.await.map_err(io::Error::other).flatten()
             }
-            false => self.give_names(),
+            false => {
+                let (folder, files) = (self.place(""), std::mem::take(&mut self.unsynced));
+                let syncing = tokio::task::spawn_blocking(move || sync_paths(&folder, &files));
+                syncing.await.map_err(io::Error::other).flatten().and_then(|()| self.give_names())
+            }
         };
         done.map_err(|error| match error.kind() {
             ErrorKind::AlreadyExists => taken(&self.to, self.is_archive),
@@ -278,7 +294,6 @@ pub(super) fn unwritten(path: &Path, error: &io::Error) -> ApiError {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::io::Write;
 
     fn names(folder: &Path) -> Vec<String> {
         let entries = fs::read_dir(folder).unwrap().map(Result::unwrap);

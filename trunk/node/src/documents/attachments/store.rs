@@ -6,9 +6,9 @@ use crate::api_error;
 use data_encoding::HEXLOWER;
 use rhizome_api::file::{StoreAnswer, StoreRequest};
 use rhizome_api::{ApiError, Problem};
+use rhizome_block::Sha256;
 use rhizome_home::regular_file;
 use rhizome_schema::{BlobRef, json};
-use sha2::{Digest, Sha256};
 use std::io::{self, BufRead, BufReader, Read, Seek, SeekFrom};
 use tokio::sync::Semaphore;
 
@@ -48,7 +48,7 @@ fn read(request: &StoreRequest, mut take: impl FnMut(&[u8])) -> Result<(), ApiEr
         let message = format!("cannot read file {}: {error}", request.from);
         ApiError::new(Problem::LOCAL_FILE, message)
     };
-    let mut hash = Sha256::new();
+    let mut hash = Sha256::default();
     let take = &mut |piece: &[u8]| {
         hash.update(piece);
         take(piece);
