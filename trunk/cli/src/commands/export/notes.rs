@@ -69,9 +69,10 @@ impl Notes {
         if blobs.is_empty() || BlobRef::from_value(&value_of(document, "body")).is_ok() {
             return Ok(None);
         }
-        let folder = format!("{NOTES}/{}", self.origins.folder(&document.app, &document.path));
+        let vault = self.origins.vault(&document.app, &document.path);
+        let shown = vault.map(|vault| shown(document, &format!("{NOTES}/{vault}")));
         let bytes = blobs.iter().map(|blob| blob.bytes).fold(0, u64::saturating_add);
-        Ok(self.has_new(&blobs, &shown(document, &folder)).then_some(bytes))
+        Ok(self.has_new(&blobs, &shown.unwrap_or_default()).then_some(bytes))
     }
 
     fn has_new(&self, blobs: &[BlobRef], shown: &[(String, BlobRef)]) -> bool {

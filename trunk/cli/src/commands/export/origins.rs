@@ -170,6 +170,12 @@ impl Origins {
         &self.folders[source]
     }
 
+    /// The folder of a note's vault. Unlike [`Self::folder`], it reserves no name.
+    pub(super) fn vault(&self, app: &str, path: &str) -> Option<&str> {
+        let source = self.notes.get(&hash(path)).filter(|_| app == DEFAULT_APP)?;
+        Some(&self.folders[*source])
+    }
+
     /// Whether a document came in as a note, whatever else its collection holds.
     pub(super) fn is_note(&self, app: &str, path: &str) -> bool {
         app == DEFAULT_APP && self.notes.contains_key(&hash(path))
