@@ -8,8 +8,8 @@ use rhizome_api::{ApiError, word};
 use rhizome_node::api_error::with_causes;
 use rhizome_node::holdings::{Backup, Copies, Holding, SPACE};
 use rhizome_node::{Identity, Node};
-use rhizome_space::describe;
 use rhizome_space::keyring::Entry;
+use rhizome_space::{KEY_UNKNOWN, describe};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -94,11 +94,17 @@ impl Membership {
         } else {
             self.diagnose(&space).await?
         };
+        let keyless = info.warnings.iter().any(|it| it == KEY_UNKNOWN).then(|| {
+            let action =
+                format!("sync your other devices, or: rhizome space rescue {}", word(name));
+            warning("this device lacks your current member key, which a restore needs", &action)
+        });
         let copies = self.copies(&space, entry).await?;
         Ok(Holding::new(SPACE, entry.id().to_owned(), name.clone(), copies, backup)
             .with_host(self.hosting_peer().await?)
             .with_replica(space)
             .with_findings(findings)
+            .with_findings(keyless)
             .with_findings(failure.map(|failure| warning(&failure, "rhizome space list"))))
     }
 }

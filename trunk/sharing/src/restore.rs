@@ -19,7 +19,7 @@ use rhizome_node::identity::repair;
 use rhizome_node::peers::is_live;
 use rhizome_node::{Caller, Identity, Node};
 use rhizome_replica::{Command, Replica, self_signed_record};
-use rhizome_space::{Device, Intent, error};
+use rhizome_space::{Device, Intent, KEY_UNKNOWN, error};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -246,8 +246,9 @@ impl SpaceAccess for Access {
             let hint = format!("rhizome space host {name}, or rhizome backup schedule FOLDER");
             return Err(ApiError::new(Problem::PRECONDITION, "no cloud peer hosts it").hint(hint));
         }
-        let key = state.space().and_then(|it| entry.key(&it.member(&entry.member())?.key.signing));
-        let key = key.ok_or_else(|| error::rule(SpaceRule::NotMember))?;
+        let member = state.space().and_then(|it| it.member(&entry.member()));
+        let key = entry.key(&member.ok_or_else(|| error::rule(SpaceRule::NotMember))?.key.signing);
+        let key = key.ok_or_else(|| ApiError::new(Problem::NOT_PERMITTED, KEY_UNKNOWN))?;
         membership.petition(&key, &Intent::Read).await.map(drop)
     }
 }

@@ -8,8 +8,9 @@ use rhizome_replica::{Feature, Replica};
 
 const ROTATION_DUE: &str = "key rotation is due; it happens when an owner is next online";
 
-const KEY_UNKNOWN: &str = "your member key was replaced, and this device lacks the new one; if it \
-                           does not arrive from your other devices, run: rhizome space rescue";
+/// The warning for a keyring without the current member key, which new devices need to enroll.
+pub const KEY_UNKNOWN: &str = "your member key was replaced, and this device lacks the new one; \
+    if it does not arrive from your other devices, run: rhizome space rescue";
 
 /// Describes a membership, with this device's replica if it has one. The caller sets `connected`.
 #[must_use]

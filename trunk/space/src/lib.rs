@@ -21,7 +21,7 @@ mod reconcile;
 #[cfg(test)]
 mod tests;
 
-pub use describe::describe;
+pub use describe::{KEY_UNKNOWN, describe};
 pub use link::InviteLink;
 pub use merge::plan_save;
 pub use message::{Request, Response};

@@ -22,6 +22,7 @@ pub struct Person {
     pub(crate) devices: BTreeSet<DeviceId>,
     pub(crate) recovery: SealingPublic,
     pub(crate) epoch: String,
+    pub(crate) defers_rekey: bool,
 }
 
 impl Person {
@@ -41,7 +42,19 @@ impl Person {
             devices: live(true).collect(),
             recovery: identity.recovery_seal(),
             epoch: identity.epoch().id.record.to_string(),
+            defers_rekey: false,
         })
+    }
+
+    /// Takes this device's connections within the identity into account.
+    ///
+    /// A browser that reaches none of its devices replaces no member key. After a change of
+    /// provider it can still reach a space, but may never deliver the new key to the keyring.
+    #[must_use]
+    pub fn with_connections(self, connected: &[DeviceId]) -> Self {
+        let is_live = |id: &DeviceId| self.hosts.contains(id) || self.devices.contains(id);
+        let is_isolated = !self.hosts.is_empty() && !connected.iter().any(is_live);
+        Self { defers_rekey: self.kind == DeviceKind::Browser && is_isolated, ..self }
     }
 }
 
@@ -81,7 +94,8 @@ pub fn plan(
     }
     // Without the current key, the keyring is behind or a thief has replaced the key.
     let current = entry.key(&member?.key.signing)?;
-    if entry.fresh_keys(person).any(|key| key.device_id() == current.device_id()) {
+    let is_fresh = entry.fresh_keys(person).any(|key| key.device_id() == current.device_id());
+    if is_fresh || person.defers_rekey {
         return None;
     }
     let Some(new) = entry.fresh_keys(person).next() else {

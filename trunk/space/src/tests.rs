@@ -39,6 +39,7 @@ fn person(own: &str, live: &[&str]) -> Person {
         devices: live.iter().map(|name| id(name)).collect(),
         recovery: RecoveryKit::from_entropy([3; 32]).sealing_public(),
         epoch: live.concat(),
+        defers_rekey: false,
     }
 }
 
@@ -159,6 +160,19 @@ fn losing_a_device_cuts_off_its_keys_even_if_it_registered_them_as_another_devic
     let Some(Step::Rekey(rekey)) = next(&both[..1], &entry, &log) else { panic!("no rekey") };
     assert!(matches!(&rekey.1, Intent::Rekey { keep, .. } if *keep == [id("first")]));
     assert_eq!(rekey.0.device_id(), secrets().member.device_id());
+}
+
+#[test]
+fn a_browser_replaces_the_member_key_only_while_it_reaches_its_identity() {
+    let (log, before) = (space(0), person("phone", &["phone", "laptop"]));
+    let rekeys = |kind, peer| {
+        let moved = Person { kind, hosts: vec![id("new")], epoch: "next".into(), ..before.clone() };
+        let moved = moved.with_connections(&[id(peer)]);
+        plan(&moved, &entry(&before), Some((log.state(), id("first"))), tick(7)).is_some()
+    };
+    assert!(!rekeys(DeviceKind::Browser, "old"));
+    assert!(rekeys(DeviceKind::Browser, "new") && rekeys(DeviceKind::Browser, "laptop"));
+    assert!(rekeys(DeviceKind::Laptop, "old"));
 }
 
 #[test]

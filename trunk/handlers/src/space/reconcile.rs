@@ -58,6 +58,7 @@ impl Membership {
             }
             platform.promote_copy(self).await?;
             let person = self.person().await?;
+            let person = person.with_connections(&platform.connected(&*platform.identity()));
             match self.next_step(person.clone(), entry.clone()).await? {
                 None => return self.tidy(&person, &entry).await,
                 Some(Step::Save(changed)) => self.save(&changed, Some(&entry)).await?,
