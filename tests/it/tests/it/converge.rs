@@ -1,6 +1,6 @@
 //! Devices that were apart hold the same once they talk again.
 
-use crate::support::{Node, World, add_peer, agree, export, household, link};
+use crate::support::{Node, World, add_peer, agree, export, household, laptop_and_phone, link};
 use rhizome_api::conflict::{ListRequest, ResolveRequest};
 use rhizome_api::text::{EditRequest, Splice};
 use rhizome_api::{ConflictList, ConflictResolve, DeviceKind, Durability, TextEdit};
@@ -109,4 +109,29 @@ async fn edit_apart(node: &Node, name: &str, tag: &str) {
     let fields = fields.map(|(field, value)| (field.to_owned(), value)).into();
     let path = "notes/shared".to_owned();
     node.ask::<DataUpdate>(&UpdateRequest { path, fields, ..UpdateRequest::default() }).await;
+}
+
+/// Nothing commits, so only the pod's timer ends the deferral of the phone's view.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn long_offline_histories_merge_without_a_voter() {
+    let world = World::new();
+    let (mut laptop, phone) = laptop_and_phone(&world).await;
+    let mut tablet = world.node("tablet").await;
+    tablet.start().await;
+    link(&laptop, &tablet, DeviceKind::Phone).await;
+    phone.meets("tablet").await;
+    agree(&[&laptop, &phone, &tablet]).await;
+    laptop.stop().await;
+    let cables = [&phone.cable, &tablet.cable];
+    cables.iter().for_each(|cable| cable.cut());
+    for (node, writes) in [(&tablet, 64), (&phone, 1024)] {
+        for n in (0..writes).step_by(4) {
+            let write = || node.set("notes/long", json!({ "n": n }));
+            tokio::join!(write(), write(), write(), write());
+        }
+    }
+    cables.iter().for_each(|cable| cable.mend());
+    agree(&[&phone, &tablet]).await;
+    assert_eq!(tablet.get("notes/long").await.unwrap(), json!({ "n": 1020 }));
+    assert_eq!(phone.ask::<ConflictList>(&ListRequest::default()).await.documents.len(), 1);
 }
