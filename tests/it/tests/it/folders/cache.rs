@@ -230,3 +230,17 @@ async fn members_of_a_hosted_space_fetch_its_files_on_demand() {
     run(&ana, "space reform Trip --anyway");
     ana.eventually(&["cache"], |it| it["kept_bytes"].as_u64() >= Some(120_000)).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_block_that_is_corrupted_after_its_download_is_repaired_before_the_file_is_written() {
+    let world = World::new();
+    let (laptop, phone) = crate::support::laptop_and_phone(&world).await;
+    let (laptop, phone) = (Device::new(&world, laptop), Device::new(&world, phone));
+    (0..3).for_each(|n| laptop.files.write(&format!("{n}"), noise(n, 1_100_000)));
+    laptop.add(&[]);
+    laptop.folder(&["wait"]);
+    laptop.is_copied_to("phone").await;
+    folder::corrupt_largest_block(&phone);
+    phone.join(&[]).await;
+    assert_eq!(converge(&[&laptop.files, &phone.files]).await.len(), 3);
+}
