@@ -92,6 +92,20 @@ impl Mark {
         Ok((last, disk.len(&car::segment_name(last))?) >= (self.segment, self.offset))
     }
 
+    /// The same position as the end of the preceding segment, if it is the start of a segment. A
+    /// journal ends at such a mark after a compaction.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the disk cannot be read.
+    pub fn or_previous_end(self, disk: &dyn Disk) -> io::Result<Self> {
+        let names = disk.list()?;
+        let segments = names.iter().filter_map(|name| car::segment_number(name));
+        let previous = segments.filter(|segment| *segment < self.segment).max();
+        let Some(segment) = previous.filter(|_| self.offset == 0) else { return Ok(self) };
+        Ok(Self { segment, offset: disk.len(&car::segment_name(segment))?, ..self })
+    }
+
     /// The last bytes before it on a disk. They end in hashes or signatures, so no other history
     /// has the same. `None`: the disk does not reach so far, or nothing lies before it there.
     pub fn trace(self, disk: &dyn Disk) -> io::Result<Option<Vec<u8>>> {

@@ -1,6 +1,7 @@
 // A replica in this thread, with its disk and whoever listens.
 
 import { Connection, OPEN } from './connection.js';
+import { release } from './disks/release.js';
 import { RhizomeError, told } from './error.js';
 import { Fairness } from './fair.js';
 import { GroupCommit, mayLinger } from './group-commit.js';
@@ -47,8 +48,8 @@ export class Pod {
   #disk;
   #replica;
   #requests = new GroupCommit((group) => this.#answer(group));
-  /** The index is being saved. */
-  #saving;
+  /** The queue of index saves. */
+  #saving = Promise.resolve();
   #listeners = new Map();
   /** Who wants to know how this device stands, and what they heard last. */
   #standings = new Set();
@@ -114,6 +115,7 @@ export class Pod {
       pod.#disk = disk;
       const saved = await disk.savedIndex();
       const index = saved && Index.open(disk, saved);
+      saved?.forEach(release);
       pod.#replica = Replica.open(disk, founded.genesis, founded.keys, index);
       disk.lost = (error) => pod.#readAgain(error);
       disk.wake = () => pod.#wake();
@@ -200,7 +202,6 @@ export class Pod {
     this.#requests.flush();
     await this.#disk?.settled();
     await this.#saveIndex(true);
-    await this.#saving;
     const replica = this.#replica;
     this.#replica = undefined;
     this.#listeners.clear();
@@ -533,15 +534,13 @@ export class Pod {
   }
 
   /** Has the disk keep the index from time to time, so that opening need not read the whole log. */
-  async #saveIndex(rests) {
-    if (!this.#disk?.savesIndex) return;
-    const index = this.#replica?.savedIndex(rests);
-    if (!index) return;
+  #saveIndex(rests) {
     const save = async () => {
-      if (await this.#disk.settled()) await this.#disk.saveIndex(index).catch(() => {});
+      if (!this.#disk.savesIndex || !this.#replica.snapshotIndex(rests)) return;
+      // Once the replica is closed, the next chunk throws, and the previous index stays.
+      if (await this.#disk.settled()) await this.#disk.saveIndex(() => this.#replica.indexChunk());
     };
-    this.#saving = save();
-    await this.#saving;
+    return (this.#saving = this.#saving.then(save).catch(() => {}));
   }
 
   /** Compacts texts and saves the index at rest: a page ends without a word. */

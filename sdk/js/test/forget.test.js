@@ -1,7 +1,7 @@
 // A device that is alone gives back the room that earlier versions take.
 
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -57,6 +57,24 @@ test('a program that ends right then finds all, though its saved index is of bef
   const again = await Rhizome.open(copy);
   t.after(() => again.close());
   assert.deepEqual([await contents(again), (await again.status()).damaged], [await contents(rhizome), false]);
+});
+
+test('the index is saved directly after pruning, and later writes are found behind it', async (t) => {
+  const where = folder(t);
+  const first = await autosaved(where);
+  await first.forgetHistory();
+  await first.close();
+  const index = readFileSync(join(where, 'index'));
+  for (const [round, n] of [SAVES, SAVES, 0].entries()) {
+    const again = await Rhizome.open(where);
+    t.after(() => again.close());
+    const note = again.connect(APP).doc('notes/saved');
+    assert.deepEqual([(await note.get()).data.n, (await again.status()).damaged], [n, false]);
+    if (round === 1) await note.update({ n: 0 });
+    await again.close();
+    // An index that was ignored would be saved again.
+    if (round === 0) assert.ok(index.equals(readFileSync(join(where, 'index'))));
+  }
 });
 
 test('its documents come along when it is linked later', { skip }, async (t) => {

@@ -4,7 +4,7 @@ use crate::browser::Environment;
 use crate::device::Device;
 use crate::dispatch::{json_text, parsed};
 use crate::earlier_data::EarlierData;
-use crate::index::SavedIndex;
+use crate::index::{IndexSnapshot, SavedIndex};
 use crate::joining::{Joined, Joining, Step};
 use crate::links::Outgoing;
 use crate::replica::{Clock, Founded, Replica};
@@ -193,8 +193,9 @@ pub struct HostIndex(SavedIndex);
 #[wasm_bindgen(js_class = Index)]
 impl HostIndex {
     /// Opens it, if it fits the host's disk, of which the end alone is read.
-    pub fn open(host: &Host, packed: &[u8]) -> Option<HostIndex> {
-        Replica::index(packed, &HostDisk::new(host)).map(Self)
+    pub fn open(host: &Host, chunks: Vec<js_sys::Uint8Array>) -> Option<HostIndex> {
+        Replica::index(chunks.iter().map(js_sys::Uint8Array::to_vec), &HostDisk::new(host))
+            .map(Self)
     }
 }
 
@@ -202,6 +203,8 @@ impl HostIndex {
 #[wasm_bindgen(js_name = Replica)]
 pub struct HostReplica {
     device: Device,
+    /// The rest of the index that is being saved.
+    saving: Option<IndexSnapshot>,
 }
 
 impl HostReplica {
@@ -244,7 +247,7 @@ impl HostReplica {
         index: Option<HostIndex>,
     ) -> std::result::Result<HostReplica, JsValue> {
         let replica = open(host, &Founded { genesis, keys }, index)?;
-        Ok(Self { device: Device::new(replica, Box::new(HostDisk::new(host))) })
+        Ok(Self { device: Device::new(replica, Box::new(HostDisk::new(host))), saving: None })
     }
 
     /// Answers each request, of the method at its place, with an envelope; both are JSON.
@@ -253,10 +256,18 @@ impl HostReplica {
         self.device.ask_all(&asked)
     }
 
-    /// The index, if it is time to save it; sooner if nobody asks for anything.
-    #[wasm_bindgen(js_name = savedIndex)]
-    pub fn saved_index(&mut self, rests: bool) -> Option<Vec<u8>> {
-        self.lock().saved_index(rests)
+    /// Takes a snapshot of the index, if it is time to save it; sooner if the app `rests`.
+    #[wasm_bindgen(js_name = snapshotIndex)]
+    pub fn snapshot_index(&mut self, rests: bool) -> bool {
+        let snapshot = self.lock().saved_index(rests);
+        self.saving = snapshot;
+        self.saving.is_some()
+    }
+
+    /// The next chunk of the last snapshot.
+    #[wasm_bindgen(js_name = indexChunk)]
+    pub fn index_chunk(&mut self) -> Option<Vec<u8>> {
+        self.saving.as_mut()?.next()
     }
 
     /// Reads the disk again, after it lost what it had taken.

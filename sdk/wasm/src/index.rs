@@ -3,11 +3,15 @@
 //! Opening looks at no row, and saving compresses only the pages that changed. When it is saved,
 //! and whether what was saved fits the log, is left to [`crate::saved`].
 
+mod cache;
 mod page;
 mod rows;
+mod snapshot;
 
 pub use rows::{put_part, take_part};
+pub use snapshot::IndexSnapshot;
 
+use cache::Cache;
 use page::Page;
 use rhizome_log::{Index, IndexError, Visit, WriteBatch, is_empty_range};
 use rows::Rows;
@@ -19,30 +23,36 @@ use std::sync::{Arc, PoisonError, RwLock};
 pub struct SavedIndex {
     /// In the order of their keys, without gaps: the first one begins at the empty key.
     pages: Arc<RwLock<Vec<Page>>>,
+    cache: Arc<Cache>,
     /// Whether it stands in for one that was made of more than the log holds now.
     pub(crate) knew_more: bool,
 }
 
 impl Default for SavedIndex {
     fn default() -> Self {
-        Self { pages: Arc::new(RwLock::new(vec![empty_first_page()])), knew_more: false }
+        Self::of(vec![empty_first_page()])
     }
 }
 
 fn empty_first_page() -> Page {
-    Page::of(Vec::new(), Rows::default())
+    Page::of(&[], Rows::default())
 }
 
 impl SavedIndex {
-    /// Reads what [`SavedIndex::save`] added; `None` if it is something else.
-    pub(crate) fn read(mut bytes: &[u8]) -> Option<Self> {
+    fn of(pages: Vec<Page>) -> Self {
+        Self { pages: Arc::new(RwLock::new(pages)), cache: Arc::default(), knew_more: false }
+    }
+
+    /// Reads the chunks of a snapshot, without its header; `None` if they are malformed.
+    pub(crate) fn read(first: &[u8], rest: impl IntoIterator<Item = Vec<u8>>) -> Option<Self> {
         let mut pages = Vec::new();
-        while !bytes.is_empty() {
-            pages.push(Page::read(take_part(&mut bytes)?, take_part(&mut bytes)?));
+        read_pages(first, &mut pages)?;
+        for chunk in rest {
+            read_pages(&chunk, &mut pages)?;
         }
         let rises = pages.is_sorted_by(|one, next| one.start < next.start);
         let is_whole = pages.first()?.start.is_empty() && rises;
-        is_whole.then(|| Self { pages: Arc::new(RwLock::new(pages)), knew_more: false })
+        is_whole.then(|| Self::of(pages))
     }
 
     /// Removes all rows.
@@ -51,23 +61,39 @@ impl SavedIndex {
         self.knew_more = false;
     }
 
-    /// Adds its pages to `bytes`, two parts for each: where it begins, and its rows.
-    pub(crate) fn save(&mut self, bytes: &mut Vec<u8>) -> Result<(), IndexError> {
+    /// Merges all pending changes into their pages, which frees the removed rows.
+    pub(crate) fn compact(&self) -> Result<(), IndexError> {
         let mut pages = self.pages.write().unwrap_or_else(PoisonError::into_inner);
         for at in (0..pages.len()).rev() {
             if pages[at].is_changed() {
-                let mut rewritten = pages[at].rewritten()?;
-                if at == 0 && rewritten.is_empty() {
-                    rewritten.push(empty_first_page());
-                }
-                pages.splice(at..=at, rewritten);
+                self.rewrite(&mut pages, at)?;
             }
         }
-        let parts = || pages.iter().flat_map(|page| [&page.start, &page.compressed]);
-        bytes.reserve(parts().map(|part| size_of::<u32>() + part.len()).sum());
-        parts().for_each(|part| put_part(bytes, part));
         Ok(())
     }
+
+    /// The current rows, serialized after `header`. Later writes do not affect them.
+    pub(crate) fn snapshot(&self, header: Vec<u8>) -> Result<IndexSnapshot, IndexError> {
+        self.compact()?;
+        let pages = self.pages.read().unwrap_or_else(PoisonError::into_inner);
+        Ok(IndexSnapshot::new(header, &pages))
+    }
+
+    fn rewrite(&self, pages: &mut Vec<Page>, at: usize) -> Result<(), IndexError> {
+        let mut rewritten = pages[at].rewritten(&self.cache)?;
+        if at == 0 && rewritten.is_empty() {
+            rewritten.push(empty_first_page());
+        }
+        pages.splice(at..=at, rewritten);
+        Ok(())
+    }
+}
+
+fn read_pages(mut bytes: &[u8], pages: &mut Vec<Page>) -> Option<()> {
+    while !bytes.is_empty() {
+        pages.push(Page::read(take_part(&mut bytes)?, take_part(&mut bytes)?));
+    }
+    Some(())
 }
 
 /// The page in whose range a key lies.
@@ -78,7 +104,7 @@ fn place_of(pages: &[Page], key: &[u8]) -> usize {
 impl Index for SavedIndex {
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, IndexError> {
         let pages = self.pages.read().unwrap_or_else(PoisonError::into_inner);
-        Ok(pages[place_of(&pages, key)].get(key)?.map(<[u8]>::to_vec))
+        pages[place_of(&pages, key)].get(&self.cache, key)
     }
 
     fn scan(
@@ -98,7 +124,7 @@ impl Index for SavedIndex {
         };
         let mut within = pages[place(from, 0)..=place(to, pages.len() - 1)].iter();
         while let Some(page) = if reverse { within.next_back() } else { within.next() } {
-            if page.scan((from, to), reverse, visit)?.is_break() {
+            if page.scan(&self.cache, (from, to), reverse, visit)?.is_break() {
                 break;
             }
         }
@@ -109,7 +135,11 @@ impl Index for SavedIndex {
         let mut pages = self.pages.write().unwrap_or_else(PoisonError::into_inner);
         for (key, value) in batch.changes {
             let at = place_of(&pages, &key);
-            pages[at].change(key, value);
+            pages[at].change(&self.cache, key, value);
+            if pages[at].is_overfull() {
+                // The batch must apply whole. A malformed page fails its next reader instead.
+                let _ = self.rewrite(&mut pages, at);
+            }
         }
         Ok(())
     }

@@ -16,6 +16,7 @@ mod device;
 mod dispatch;
 mod durability;
 mod earlier_data;
+mod first_sync;
 mod forget;
 mod group_commit;
 #[cfg(target_family = "wasm")]
@@ -46,7 +47,7 @@ mod tests;
 pub use browser::{Browser, Environment};
 pub use device::Device;
 pub use earlier_data::EarlierData;
-pub use index::SavedIndex;
+pub use index::{IndexSnapshot, SavedIndex};
 pub use joining::{Joined, Joining, Step};
 pub use links::{LinkId, Outgoing};
 pub use replica::{Clock, Founded, Replica, Standing};

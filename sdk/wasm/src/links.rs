@@ -202,7 +202,10 @@ impl Replica {
                     Ok(())
                 }
             },
-            Some(Stage::Open(channel)) => self.receive(clock, link, channel, bytes),
+            Some(Stage::Open(channel)) => {
+                let received = self.receive(clock, link, channel, bytes);
+                received.and(self.advance_first_sync(clock))
+            }
             None => Ok(()),
         }
     }
@@ -237,6 +240,7 @@ impl Replica {
             Err(_) => None,
         };
         match message {
+            Some(message) if !self.first_sync.admits(link, &message) => Ok(()),
             Some(message) => {
                 self.transfers.downloads.receive(&message);
                 let may_acknowledge = matches!(message, Message::Hello(_) | Message::Kept { .. });
@@ -248,11 +252,18 @@ impl Replica {
                 }
                 Ok(())
             }
-            None => {
-                self.links.outgoing.push_back(Outgoing::Close(link));
-                self.hang_up(clock, link)
-            }
+            None => self.disconnect(clock, link),
         }
+    }
+
+    /// Closes a connection from this side.
+    pub(crate) fn disconnect(
+        &mut self,
+        clock: &mut Clock<'_>,
+        link: LinkId,
+    ) -> Result<(), ApiError> {
+        self.links.outgoing.push_back(Outgoing::Close(link));
+        self.hang_up(clock, link)
     }
 
     /// What a device says is only ever dialled, and whoever answers there must prove its key.

@@ -5,33 +5,45 @@
 //! nor records of a later version cost it a document.
 
 use crate::index::SavedIndex;
-use crate::opening::STRETCH;
+use crate::opening;
 use crate::replica::Replica;
 use rhizome_block::{Block, Cid};
 use rhizome_doc::Documents;
 use rhizome_engine::{Engine, Journal, JournalError};
 use rhizome_log::{BlockLocation, Blocks, ChainPosition, LogId, ReadError};
 use rhizome_replica::{Pruned, ReplicaKeys, Stored};
+use rhizome_store::Store;
 
-/// Blocks in memory; the offset of each is its number.
-#[derive(Default)]
-struct Draft(Vec<Stored>);
+/// The journal after pruning, without a copy of any block. A block's offset is its number.
+struct Draft<'a> {
+    first: &'a [Block],
+    /// Where the remaining blocks are in `store`.
+    kept: Vec<(BlockLocation, Cid)>,
+    store: &'a Store,
+}
 
-impl Draft {
-    fn push(&mut self, cid: Cid, bytes: &[u8]) {
-        let (offset, length) = (self.0.len() as u64, bytes.len() as u32);
-        self.0.push((BlockLocation { segment: 1, offset, bytes: length }, cid, bytes.to_vec()));
+impl Draft<'_> {
+    /// All blocks, without their bytes.
+    fn outline(&self) -> Vec<Stored> {
+        let first = self.first.iter().map(|block| (block.bytes.len() as u32, block.cid));
+        let all = first.chain(self.kept.iter().map(|(place, cid)| (place.bytes, *cid)));
+        let place = |offset, bytes| BlockLocation { segment: 1, offset, bytes };
+        all.zip(0_u64..).map(|((bytes, cid), at)| (place(at, bytes), cid, Vec::new())).collect()
     }
 }
 
-impl Blocks for Draft {
+impl Blocks for Draft<'_> {
     fn read(&self, place: BlockLocation, cid: &Cid) -> Result<Vec<u8>, ReadError> {
-        let found = self.0.get(place.offset as usize).filter(|(_, other, _)| other == cid);
-        found.map(|(_, _, bytes)| bytes.clone()).ok_or(ReadError::Damaged { cid: *cid })
+        let (at, damaged) = (place.offset as usize, ReadError::Damaged { cid: *cid });
+        if let Some(block) = self.first.get(at) {
+            return (block.cid == *cid).then(|| block.bytes.clone()).ok_or(damaged);
+        }
+        let kept = self.kept.get(at - self.first.len()).filter(|(_, other)| other == cid);
+        Blocks::read(self.store, kept.ok_or(damaged)?.0, cid)
     }
 }
 
-impl Journal for Draft {
+impl Journal for Draft<'_> {
     fn append(&self, _: &[Block]) -> Result<Vec<BlockLocation>, JournalError> {
         Err(JournalError { what: "a dry run cannot write".into() })
     }
@@ -74,22 +86,21 @@ impl Replica {
         then.is_some() && then == Shown::of(&self.engine, &self.index)
     }
 
-    fn draft(&self, pruned: &Pruned) -> Option<Draft> {
-        let (mut draft, mut keep) = (Draft::default(), pruned.keep.clone());
-        pruned.first.iter().for_each(|block| draft.push(block.cid, &block.bytes));
-        let visited = self.store.visit_from(self.store.start(), &mut |_, cid, bytes| {
+    fn draft<'a>(&'a self, pruned: &'a Pruned) -> Option<Draft<'a>> {
+        let (mut kept, mut keep) = (Vec::new(), pruned.keep.clone());
+        let visited = self.store.visit_from(self.store.start(), &mut |place, cid, bytes| {
             if keep.wants(&cid, bytes) {
-                draft.push(cid, bytes);
+                kept.push((place, cid));
             }
         });
-        visited.ok().map(|_| draft)
+        visited.ok().map(|_| Draft { first: &pruned.first, kept, store: &self.store })
     }
 
-    fn shown_by(&self, draft: &Draft) -> Option<Shown> {
+    fn shown_by(&self, draft: &Draft<'_>) -> Option<Shown> {
         let (index, genesis) = (SavedIndex::default(), self.genesis.clone());
         let keys = ReplicaKeys::trusted(genesis.root(), self.keys.clone());
         let mut engine = Engine::open(keys, genesis, &index).ok()?;
-        engine.fold_all(&index, draft, &draft.0, STRETCH, &mut |_, _, _, _| {}).ok()?;
+        opening::fold(&mut engine, &index, draft, draft.outline()).ok()?;
         Shown::of(&engine, &index)
     }
 }

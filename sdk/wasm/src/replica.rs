@@ -5,7 +5,8 @@ use crate::attachments::Transfers;
 use crate::compaction::Compaction;
 use crate::damage::Damage;
 use crate::durability::Here;
-use crate::index::SavedIndex;
+use crate::first_sync::FirstSync;
+use crate::index::{IndexSnapshot, SavedIndex};
 use crate::indexing::Indexing;
 use crate::journal::StoreJournal;
 use crate::links::Links;
@@ -88,6 +89,7 @@ pub struct Replica {
     pub(crate) indexing: Indexing,
     pub(crate) compaction: Compaction,
     pub(crate) links: Links,
+    pub(crate) first_sync: FirstSync,
     pub(crate) transfers: Transfers,
     /// How often somebody of this identity was caught lying.
     alarms: u64,
@@ -114,8 +116,8 @@ impl Replica {
 
     /// The index that [`Replica::saved_index`] gave, if it fits what lies on `disk`.
     #[must_use]
-    pub fn index(packed: &[u8], disk: &dyn Disk) -> Option<SavedIndex> {
-        saved::open(packed, disk)
+    pub fn index(chunks: impl IntoIterator<Item = Vec<u8>>, disk: &dyn Disk) -> Option<SavedIndex> {
+        saved::open(chunks.into_iter(), disk)
     }
 
     /// Opens what lies on `disk`: reads what was written since `index` was saved, or all of it.
@@ -138,6 +140,7 @@ impl Replica {
             opening::open(&genesis, &keys, &disk, &index).map_err(|error| refused(&error))?;
         let (watches, indexing) = (Watches::default(), Indexing::default());
         let mut replica = Self {
+            first_sync: FirstSync::new(engine.replica().applied().i),
             genesis,
             keys,
             disk,
@@ -288,13 +291,13 @@ impl Replica {
     /// The index, if it is time to save it; sooner if the host `rests`. The host seals it, keeps it
     /// in place of the last one, once everything before is durable, and gives it when it opens the
     /// replica.
-    pub fn saved_index(&mut self, rests: bool) -> Option<Vec<u8>> {
+    pub fn saved_index(&mut self, rests: bool) -> Option<IndexSnapshot> {
         let end = self.store.end();
         // With an index that lacks changes, the next opening would not find the damage.
         if self.is_doubtful || !self.saved.is_due(end, rests) || self.lacks_changes() {
             return None;
         }
-        let packed = saved::pack(&mut self.index, &*self.disk)?;
+        let packed = saved::pack(&self.index, &*self.disk)?;
         self.saved = Saving { end, lacks_fields: false };
         Some(packed)
     }

@@ -3,7 +3,7 @@
 //! It can always be built anew. So nothing that is wrong with it is an error: bytes that changed,
 //! another release that wrote it, a log that is not the one it was made of.
 
-use crate::index::{SavedIndex, put_part, take_part};
+use crate::index::{IndexSnapshot, SavedIndex, put_part, take_part};
 use crate::opening::SEGMENT_BYTES_MAX;
 use rhizome_log::Index;
 use rhizome_replica::space;
@@ -45,22 +45,28 @@ impl Saving {
 /// Another release may keep other rows; the number counts their versions within one.
 const RELEASE: &[u8] = concat!("saved index 4 of ", env!("CARGO_PKG_VERSION")).as_bytes();
 
+/// Names an index that was saved directly after pruning. Earlier releases must ignore it: they
+/// would take its mark, which is past the last segment, for lost data.
+const RELEASE_PRUNED: &[u8] = concat!("pruned index 4 of ", env!("CARGO_PKG_VERSION")).as_bytes();
+
 /// Its pages, behind what tells the log that they were made of from any other. The host seals them.
-pub fn pack(index: &mut SavedIndex, disk: &dyn Disk) -> Option<Vec<u8>> {
-    let mut packed = Vec::new();
-    put_part(&mut packed, RELEASE);
-    put_part(&mut packed, &trace(index, disk)?);
-    index.save(&mut packed).ok()?;
-    Some(packed)
+pub fn pack(index: &SavedIndex, disk: &dyn Disk) -> Option<IndexSnapshot> {
+    let mut header = Vec::new();
+    put_part(&mut header, if mark(index)?.offset == 0 { RELEASE_PRUNED } else { RELEASE });
+    put_part(&mut header, &trace(index, disk)?);
+    index.snapshot(header).ok()
 }
 
 /// Opens what [`pack`] made, if it fits the log on the disk, of which it reads the end alone.
 /// Where the log has lost that end, an empty index says so.
-pub fn open(mut packed: &[u8], disk: &dyn Disk) -> Option<SavedIndex> {
-    take_part(&mut packed).filter(|release| *release == RELEASE)?;
+pub fn open(mut chunks: impl Iterator<Item = Vec<u8>>, disk: &dyn Disk) -> Option<SavedIndex> {
+    let first = chunks.next()?;
+    let mut packed = first.as_slice();
+    take_part(&mut packed).filter(|release| *release == RELEASE || *release == RELEASE_PRUNED)?;
     let made_of = take_part(&mut packed)?;
-    let index = SavedIndex::read(packed)?;
-    if !mark(&index)?.is_reached(disk).ok()? {
+    let index = SavedIndex::read(packed, chunks)?;
+    let end = mark(&index)?;
+    if end.offset > 0 && !end.is_reached(disk).ok()? {
         let mut empty = SavedIndex::default();
         empty.knew_more = true;
         return Some(empty);
@@ -70,7 +76,7 @@ pub fn open(mut packed: &[u8], disk: &dyn Disk) -> Option<SavedIndex> {
 
 /// The end of the log that an index was made of.
 fn trace(index: &SavedIndex, disk: &dyn Disk) -> Option<Vec<u8>> {
-    mark(index)?.trace(disk).ok()?
+    mark(index)?.or_previous_end(disk).ok()?.trace(disk).ok()?
 }
 
 fn mark(index: &SavedIndex) -> Option<Mark> {

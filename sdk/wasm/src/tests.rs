@@ -413,6 +413,28 @@ fn a_device_follows_a_checkpoint_that_has_its_documents_and_no_other() {
 }
 
 #[test]
+fn events_that_were_ignored_for_a_checkpoint_arrive_on_the_next_connection() {
+    let mut host = Host::new();
+    let [(one, link), (other, other_link)] = twins(&mut host);
+    host.set(&one, "notes/1", "after");
+    let clock = &mut || tick(&host.ticks);
+    let sent: Vec<_> = std::iter::from_fn(|| one.lock().outgoing()).collect();
+    for outgoing in sent {
+        let Outgoing::Say(_, packet) = outgoing else { panic!("the sender hung up") };
+        // No checkpoint is arriving, so each wait ends after one packet.
+        other.lock().first_sync = crate::first_sync::FirstSync::new(0);
+        other.lock().first_sync.wait_for(u64::MAX);
+        other.lock().hear(clock, other_link, &packet).unwrap();
+    }
+    let last = std::iter::from_fn(|| other.lock().outgoing()).last();
+    assert_eq!(last, Some(Outgoing::Close(other_link)));
+    one.lock().hang_up(clock, link).unwrap();
+    assert_eq!(host.title(&other, "notes/1"), "before");
+    let [_, (other, _)] = connect(&mut || tick(&host.ticks), one, other);
+    assert_eq!(host.title(&other, "notes/1"), "after");
+}
+
+#[test]
 fn a_twin_is_let_in_and_both_hold_the_same() {
     let mut host = Host::new();
     let pair = twins(&mut host);
@@ -436,14 +458,14 @@ fn a_saved_index_stands_for_the_log_it_was_made_of_and_for_no_other() {
         saved = replica.lock().saved_index(false);
         n += 1;
     }
-    let saved = saved.unwrap();
+    let saved: Vec<u8> = saved.unwrap().flatten().collect();
     assert!(replica.lock().saved_index(false).is_none(), "nothing is new");
     host.set(&replica, "notes/0", "after");
     let hash = |host: &mut Host, replica: &Device| host.ask(replica, "data.hash", &json!({}));
     let meant = hash(&mut host, &replica);
     let open = |host: &mut Host, saved: &[u8]| {
         let disk = Arc::new(host.disk.clone());
-        let index = Replica::index(saved, &*disk);
+        let index = Replica::index([saved.to_vec()], &*disk);
         let replica = host.open_as(&host.founded, disk, index);
         let due = replica.lock().saved_index(false).is_some();
         (hash(host, &replica), due)
@@ -462,7 +484,7 @@ fn a_saved_index_stands_for_the_log_it_was_made_of_and_for_no_other() {
     let first = bytes.len() / 2;
     bytes.truncate(first);
     host.disk.put(&name, bytes);
-    let ahead = Replica::index(&saved, &host.disk);
+    let ahead = Replica::index([saved.clone()], &host.disk);
     let replica = host.open_as(&host.founded, Arc::new(host.disk.clone()), ahead);
     assert!(replica.lock().standing().damaged, "the index knew more than the log does");
     for n in 0..2 * n {

@@ -124,11 +124,14 @@ class FileDisk extends Host {
 
   async savedIndex() {
     const index = readIfThere(join(this.#folder, 'index'));
-    return index && unseal(await this.#indexKey(), index);
+    const bytes = index && (await unseal(await this.#indexKey(), index));
+    return bytes && [bytes];
   }
 
-  async saveIndex(bytes) {
-    this.#replace('index', await seal(await this.#indexKey(), bytes));
+  async saveIndex(nextChunk) {
+    const chunks = [];
+    for (let chunk; (chunk = nextChunk()); ) chunks.push(chunk);
+    this.#replace('index', await seal(await this.#indexKey(), Buffer.concat(chunks)));
   }
 
   /** Whoever has the keys may know what the index says. */

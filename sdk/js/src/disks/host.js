@@ -26,7 +26,7 @@ export class Host {
     return true;
   }
 
-  /** What was kept with [`saveIndex`] last, if anything was. */
+  /** The chunks that [`saveIndex`] stored last, if any. They may have been concatenated. */
   async savedIndex() {}
 
   /** Takes over the answers that another disk has for other tabs, if disks of this kind have any. */
@@ -38,7 +38,7 @@ export class Host {
   /** Whether [`saveIndex`] keeps anything. */
   savesIndex = false;
 
-  /** Keeps the index beside the files. Without it opening takes longer, and that is all. */
+  /** Atomically replaces the saved index. Its argument returns each chunk, then `undefined`. */
   async saveIndex() {}
 
   /** Milliseconds since 1970. */

@@ -11,6 +11,7 @@
 import { RhizomeError } from '../error.js';
 import { Host } from './host.js';
 import { MemoryDisk } from './memory.js';
+import { release } from './release.js';
 import { Reserve, isDeletion } from './reserve.js';
 import { seal, unseal } from './sealed.js';
 
@@ -85,6 +86,8 @@ export class BrowserDisk extends Host {
   /** Who waits for the changes, and whether a transaction is under way. */
   #waiting = [];
   #isWriting = false;
+  /** Pruning closes many segments at once. They are copied one at a time. */
+  #joining = Promise.resolve();
   #reserve;
   #compactionsLeft = 0;
 
@@ -191,12 +194,21 @@ export class BrowserDisk extends Host {
       if (this.#isClosed || this.#numbers.get(name) !== number) continue;
       const bytes = this.#memory.bytes(name);
       await this.#change(['identity', 'parts'], 'default', (stores) => replace(stores, number, bytes)).catch(() => {});
+      release(bytes);
     }
   }
 
+  /** Rejects if a row is missing. */
   async #openIndex() {
-    const sealed = await this.note('index');
-    return sealed && this.#identity && unseal(this.#identity.key, sealed);
+    const head = await this.note('index');
+    const chunks = [];
+    // Earlier versions stored the whole index in that row.
+    for (const key of head.chunks ?? ['index']) {
+      const sealed = head.chunks ? await this.note(key) : head;
+      chunks.push(await unseal(this.#identity.key, sealed));
+      release(sealed);
+    }
+    return chunks.every(Boolean) ? chunks : undefined;
   }
 
   /** Earlier versions did not seal them. */
@@ -257,10 +269,30 @@ export class BrowserDisk extends Host {
     return index;
   }
 
-  /** In a transaction of its own: where there is no room for it there may be some for what people write. */
-  async saveIndex(bytes) {
-    const sealed = await seal(this.#identity.key, bytes);
-    await this.#change(['identity'], 'default', (stores) => stores.identity.put(sealed, 'index'));
+  /** Uses its own transactions, so that a full quota fails no write. The last one switches over. */
+  async saveIndex(nextChunk) {
+    const change = (write) => this.#change(['identity'], 'default', ({ identity }) => write(identity));
+    const save = ((await this.note('index'))?.chunks?.[0][0] ?? 0) + 1;
+    // Array keys sort after all strings.
+    const discard = () => change((store) => store.delete(IDBKeyRange.lowerBound([save])));
+    const chunks = [];
+    // A page may have ended during its save.
+    await discard();
+    try {
+      for (let chunk; (chunk = nextChunk()); ) {
+        const [key, sealed] = [[save, chunks.length], await seal(this.#identity.key, chunk)];
+        await change((store) => store.put(sealed, key));
+        chunks.push(key);
+        [chunk, sealed].forEach(release);
+      }
+      await change((store) => {
+        store.put({ chunks }, 'index');
+        store.delete(IDBKeyRange.bound([], [save]));
+      });
+    } catch (error) {
+      await discard();
+      throw error;
+    }
   }
 
   /** What another tab was answered, if that was kept. */
@@ -327,8 +359,8 @@ export class BrowserDisk extends Host {
   }
 
   append(name, bytes) {
-    const [number, offset, part] = [this.#number(name), this.#memory.size(name), bytes.slice()];
-    this.#memory.append(name, part);
+    const [number, offset] = [this.#number(name), this.#memory.size(name)];
+    const part = this.#memory.append(name, bytes);
     this.#note(
       (stores) => stores.parts.put(part, [number, offset]),
       () => this.#memory.truncate(name, offset),
@@ -342,7 +374,8 @@ export class BrowserDisk extends Host {
   truncate(name, size) {
     if (size === this.#memory.size(name)) {
       // A segment is closed. Chromium stores it best as one value, but that must not fail a write.
-      setTimeout((file) => this.#join([file]), 0, [name, this.#number(name)]);
+      const files = [[name, this.#number(name)]];
+      setTimeout(() => (this.#joining = this.#joining.then(() => this.#join(files))));
       return;
     }
     const [number, before] = [this.#number(name), this.#memory.bytes(name)];
@@ -358,8 +391,7 @@ export class BrowserDisk extends Host {
   }
 
   remove(name) {
-    const [number, before] = [this.#number(name), this.#memory.bytes(name)];
-    this.#memory.remove(name);
+    const [number, before] = [this.#number(name), this.#memory.remove(name)];
     this.#numbers.delete(name);
     this.#note(
       (stores) => {
@@ -367,8 +399,7 @@ export class BrowserDisk extends Host {
         stores.parts.delete(partsOf(number));
       },
       () => {
-        this.#memory.create(name);
-        this.#memory.append(name, before);
+        this.#memory.create(name, before);
         this.#numbers.set(name, number);
       },
     );

@@ -2,13 +2,11 @@
 
 import { Host } from './host.js';
 
-const FIRST_BYTES = 64 << 10;
-
 /** Files in memory. */
 export class MemoryDisk extends Host {
   #identity;
   #notes = new Map();
-  /** Names and their bytes; `size` of them count. */
+  /** By name: immutable `parts`, and `offsets`, which has the start of each and then the size. */
   #files = new Map();
 
   identity() {
@@ -39,60 +37,71 @@ export class MemoryDisk extends Host {
     return file;
   }
 
-  /** Makes a file of these parts. */
+  /** Makes a file of these parts, without copying them. */
   create(name, parts = []) {
     if (this.#files.has(name)) throw Object.assign(new Error(`cannot create ${name}: the file exists`), { code: 'EEXIST' });
-    const size = parts.reduce((sum, part) => sum + part.length, 0);
-    const file = { bytes: new Uint8Array(Math.max(FIRST_BYTES, size)), size: 0 };
-    for (const part of parts) {
-      file.bytes.set(part, file.size);
-      file.size += part.length;
-    }
-    this.#files.set(name, file);
+    this.#files.set(name, { parts: [], offsets: [0] });
+    for (const part of parts) this.#push(name, part);
   }
 
+  /** Returns the copy that the file keeps. */
   append(name, bytes) {
-    const file = this.#file(name);
-    const size = file.size + bytes.length;
-    if (size > file.bytes.length) {
-      const room = new Uint8Array(Math.max(size, file.bytes.length * 2));
-      room.set(file.bytes.subarray(0, file.size));
-      file.bytes = room;
-    }
-    file.bytes.set(bytes, file.size);
-    file.size = size;
+    return this.#push(name, new Uint8Array(bytes));
+  }
+
+  #push(name, part) {
+    const { parts, offsets } = this.#file(name);
+    parts.push(part);
+    offsets.push(offsets.at(-1) + part.length);
+    return part;
   }
 
   /** A copy of all its bytes. */
   bytes(name) {
-    const { bytes, size } = this.#file(name);
-    return bytes.slice(0, size);
+    const bytes = new Uint8Array(this.size(name));
+    this.readAt(name, 0, bytes);
+    return bytes;
   }
 
   sync() {}
 
   readAt(name, offset, buffer) {
-    const { bytes, size } = this.#file(name);
-    const found = bytes.subarray(Math.min(offset, size), Math.min(offset + buffer.length, size));
-    buffer.set(found);
-    return found.length;
+    const { parts, offsets } = this.#file(name);
+    let [at, read] = [0, 0];
+    // Binary search for the last part that starts at or before `offset`.
+    for (let step = 2 ** 31 >>> Math.clz32(parts.length); step > 0; step >>>= 1) {
+      if (offsets[at + step] <= offset) at += step;
+    }
+    for (; at < parts.length && read < buffer.length; at += 1) {
+      const found = parts[at].subarray(offset + read - offsets[at], offset + buffer.length - offsets[at]);
+      buffer.set(found, read);
+      read += found.length;
+    }
+    return read;
   }
 
   size(name) {
-    return this.#file(name).size;
+    return this.#file(name).offsets.at(-1);
   }
 
   truncate(name, size) {
-    this.#file(name).size = size;
+    const { parts, offsets } = this.#file(name);
+    while (offsets.at(-1) > size) {
+      offsets.pop();
+      const kept = parts.pop().subarray(0, size - offsets.at(-1));
+      if (offsets.at(-1) < size) this.#push(name, kept);
+    }
   }
 
   names() {
     return [...this.#files.keys()].sort().join('\n');
   }
 
+  /** Returns its parts. */
   remove(name) {
-    this.#file(name);
+    const { parts } = this.#file(name);
     this.#files.delete(name);
+    return parts;
   }
 
   rename(from, to) {

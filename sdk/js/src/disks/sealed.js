@@ -1,6 +1,8 @@
 // Bytes beside the log, sealed by the platform's own cryptography: AES-256-GCM opens tens of megabytes
 // in the time that WebAssembly takes for one.
 
+import { release } from './release.js';
+
 const IV_BYTES = 12;
 
 /** The initialisation vector, then what was sealed. */
@@ -10,6 +12,7 @@ export async function seal(key, bytes) {
   const all = new Uint8Array(IV_BYTES + sealed.length);
   all.set(iv);
   all.set(sealed, IV_BYTES);
+  release(sealed);
   return all;
 }
 

@@ -199,6 +199,38 @@ test('a connection to the storage that the browser dropped is made again', { ski
   assert.equal(count, 2);
 });
 
+test('a failed save leaves the previous index, and a missing chunk leaves none', { skip }, async (t) => {
+  const page = await (await Browser.start(t)).tab();
+  const states = await page.evaluate(async () => {
+    const { BrowserDisk, done } = await import('/src/disks/indexeddb.js');
+    const { seal } = await import('/src/disks/sealed.js');
+    let disk = await BrowserDisk.open('chunks');
+    await disk.keepIdentity(new Uint8Array(1), new Uint8Array(1));
+    const database = await done(indexedDB.open('rhizome/chunks'));
+    const rows = () => database.transaction('identity', 'readwrite').objectStore('identity');
+    const save = (...values) =>
+      disk.saveIndex(() => {
+        if (values[0] === 'fail') throw new Error('closed');
+        return values.length > 0 ? Uint8Array.of(values.shift()) : undefined;
+      });
+    const reopenAfter = async (change) => {
+      await change;
+      disk.close();
+      disk = await BrowserDisk.open('chunks');
+      return [(await disk.savedIndex())?.join(), await done(rows().count(IDBKeyRange.lowerBound([])))];
+    };
+    const released = await seal((await disk.note('this')).key, Uint8Array.of(9));
+    return [
+      await reopenAfter(disk.keepNote('index', released)),
+      await reopenAfter(save(1, 2, 3)),
+      await reopenAfter(save(4, 'fail').catch(() => {})),
+      await reopenAfter(save(5, 6)),
+      await reopenAfter(done(rows().delete([2, 1]))),
+    ];
+  });
+  assert.deepEqual(states, [['9', 0], ['1,2,3', 3], ['1,2,3', 3], ['5,6', 2], [undefined, 1]]);
+});
+
 test('an index comes back as it was saved, and a file of many parts becomes one', { skip }, async (t) => {
   const browser = await Browser.start(t);
   const page = await browser.tab();
@@ -224,11 +256,12 @@ test('an index comes back as it was saved, and a file of many parts becomes one'
       await before.kept();
     }
     const index = Uint8Array.from({ length: 100_000 }, (_, n) => n >> 8);
-    await before.saveIndex(index);
+    const chunks = [index.slice()];
+    await before.saveIndex(() => chunks.shift());
     before.close();
     const parts = [await kept('parts', (store) => store.count())];
     const now = await BrowserDisk.open('many');
-    const found = await now.savedIndex();
+    const [found] = await now.savedIndex();
     while ((await kept('parts', (store) => store.count())) > 1) await new Promise((resolve) => setTimeout(resolve, 50));
     parts.push(await kept('parts', (store) => store.count()));
     now.close();

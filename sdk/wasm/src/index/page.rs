@@ -1,17 +1,26 @@
 //! A page: the rows of one range of keys as they were saved, and what changed since on top of them.
 //!
-//! What was saved is compressed, and stays so until somebody asks for one of its rows.
+//! What was saved is compressed, and stays so until somebody asks for one of its rows. A page of small
+//! rows then stays decompressed, because decompressing it costs far more than using one row. A page
+//! of large rows stays only while it is in the [`Cache`].
 
+use super::cache::Cache;
 use super::rows::Rows;
 use rhizome_log::{IndexError, Visit};
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
 use std::ops::{Bound, ControlFlow};
-use std::sync::OnceLock;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 
 /// Bytes of rows in a page that is split off; one with twice as many is split. Smaller ones
 /// compress worse, and the first reader of a larger one waits for more that it does not need.
 pub const PAGE_BYTES: usize = 24 << 10;
+
+/// The size from which a row counts as large.
+const LARGE_ROW_BYTES: usize = 512;
+
+/// A page is rewritten once this many large rows have changed, without waiting for a save.
+const LARGE_CHANGES_MAX: usize = 128;
 
 /// The rows from a key on, up to where the next page begins.
 #[derive(Debug)]
@@ -19,31 +28,46 @@ pub struct Page {
     /// The lowest key of its range.
     pub start: Vec<u8>,
     /// Its saved rows as an LZ4 block, behind their length.
-    pub compressed: Vec<u8>,
-    saved: OnceLock<Option<Rows>>,
+    pub compressed: Arc<[u8]>,
+    resident: OnceLock<Arc<Rows>>,
+    cached: Mutex<Weak<Rows>>,
     /// New values of keys; none: it was removed.
     changes: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
+    large_changes: usize,
 }
 
 impl Page {
     /// One as it was saved.
     pub fn read(start: &[u8], compressed: &[u8]) -> Self {
-        let (start, compressed) = (start.to_vec(), compressed.to_vec());
-        Self { start, compressed, saved: OnceLock::new(), changes: BTreeMap::new() }
+        Self {
+            start: start.to_vec(),
+            compressed: compressed.into(),
+            resident: OnceLock::new(),
+            cached: Mutex::default(),
+            changes: BTreeMap::new(),
+            large_changes: 0,
+        }
     }
 
     /// One of these rows.
-    pub fn of(start: Vec<u8>, mut rows: Rows) -> Self {
-        let mut compressed = lz4_flex::compress_prepend_size(rows.bytes());
-        compressed.shrink_to_fit();
-        rows.shrink_to_fit();
-        Self { start, compressed, saved: Some(rows).into(), changes: BTreeMap::new() }
+    pub fn of(start: &[u8], mut rows: Rows) -> Self {
+        let mut page = Self::read(start, &lz4_flex::compress_prepend_size(rows.bytes()));
+        if rows.mean_bytes() < LARGE_ROW_BYTES {
+            rows.shrink_to_fit();
+            page.resident = OnceLock::from(Arc::new(rows));
+        }
+        page
     }
 
-    /// Whether its saved rows were needed so far.
+    /// Whether its saved rows are decompressed.
     #[cfg(test)]
     pub fn is_open(&self) -> bool {
-        self.saved.get().is_some()
+        self.resident.get().is_some() || self.cached.lock().unwrap().strong_count() > 0
+    }
+
+    /// Whether its pending changes are worth compressing now.
+    pub const fn is_overfull(&self) -> bool {
+        self.large_changes >= LARGE_CHANGES_MAX
     }
 
     /// Whether anything changed since it was saved.
@@ -51,39 +75,57 @@ impl Page {
         !self.changes.is_empty()
     }
 
-    fn saved(&self) -> Result<&Rows, IndexError> {
-        let open = || Rows::read(lz4_flex::decompress_size_prepended(&self.compressed).ok()?);
+    fn saved(&self, cache: &Cache) -> Result<Arc<Rows>, IndexError> {
+        if let Some(rows) = self.resident.get() {
+            return Ok(Arc::clone(rows));
+        }
+        let mut cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(rows) = cached.upgrade() {
+            return Ok(rows);
+        }
         let malformed = || IndexError { what: "a saved index page is malformed".to_owned() };
-        self.saved.get_or_init(open).as_ref().ok_or_else(malformed)
+        let bytes = lz4_flex::decompress_size_prepended(&self.compressed).ok();
+        let rows = Arc::new(bytes.and_then(Rows::read).ok_or_else(malformed)?);
+        if rows.mean_bytes() < LARGE_ROW_BYTES {
+            self.resident.get_or_init(|| Arc::clone(&rows));
+        } else {
+            *cached = Arc::downgrade(&rows);
+            cache.insert(Arc::clone(&rows));
+        }
+        Ok(rows)
     }
 
     /// The value of a key of its range.
-    pub fn get(&self, key: &[u8]) -> Result<Option<&[u8]>, IndexError> {
+    pub fn get(&self, cache: &Cache, key: &[u8]) -> Result<Option<Vec<u8>>, IndexError> {
         match self.changes.get(key) {
-            Some(changed) => Ok(changed.as_deref()),
-            None => Ok(self.saved()?.get(key)),
+            Some(changed) => Ok(changed.clone()),
+            None => Ok(self.saved(cache)?.get(key).map(<[u8]>::to_vec)),
         }
     }
 
     /// Sets or removes a key of its range.
-    pub fn change(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
+    pub fn change(&mut self, cache: &Cache, key: Vec<u8>, value: Option<Vec<u8>>) {
+        let large = |value: &Option<Vec<u8>>| {
+            usize::from(value.as_ref().is_some_and(|value| value.len() >= LARGE_ROW_BYTES))
+        };
+        self.large_changes += large(&value);
         // There is nothing to remember of a key that was never saved.
-        if value.is_none() && self.saved().is_ok_and(|saved| saved.get(&key).is_none()) {
-            self.changes.remove(&key);
-        } else {
-            self.changes.insert(key, value);
-        }
+        let is_void = value.is_none() && self.saved(cache).is_ok_and(|it| it.get(&key).is_none());
+        let old = if is_void { self.changes.remove(&key) } else { self.changes.insert(key, value) };
+        self.large_changes -= large(&old.flatten());
     }
 
     /// Visits its rows between two bounds, of which the first is not behind the second.
     pub fn scan(
         &self,
+        cache: &Cache,
         (from, to): (Bound<&[u8]>, Bound<&[u8]>),
         reverse: bool,
         visit: &mut Visit<'_>,
     ) -> Result<ControlFlow<()>, IndexError> {
         let mut changed = self.changes.range::<[u8], _>((from, to));
-        let mut saved = self.saved()?.range(from, to);
+        let rows = self.saved(cache)?;
+        let mut saved = rows.range(from, to);
         let mut next_changed = || if reverse { changed.next_back() } else { changed.next() };
         let mut next_saved = || if reverse { saved.next_back() } else { saved.next() };
         let (mut new, mut old) = (next_changed(), next_saved());
@@ -113,10 +155,10 @@ impl Page {
     }
 
     /// Pages without changes that hold what this one does; none if it holds nothing.
-    pub fn rewritten(&self) -> Result<Vec<Self>, IndexError> {
+    pub fn rewritten(&self, cache: &Cache) -> Result<Vec<Self>, IndexError> {
         let all = (Bound::Unbounded, Bound::Unbounded);
         let mut bytes = 0;
-        let _ = self.scan(all, false, &mut |key, value| {
+        let _ = self.scan(cache, all, false, &mut |key, value| {
             bytes += Rows::bytes_of(key, value);
             ControlFlow::Continue(())
         })?;
@@ -124,16 +166,16 @@ impl Page {
         let share = bytes / (bytes / PAGE_BYTES).max(1);
         let mut pages = Vec::new();
         let (mut start, mut rows) = (self.start.clone(), Rows::default());
-        let _ = self.scan(all, false, &mut |key, value| {
+        let _ = self.scan(cache, all, false, &mut |key, value| {
             if rows.bytes().len() >= share {
                 let start = std::mem::replace(&mut start, key.to_vec());
-                pages.push(Self::of(start, std::mem::take(&mut rows)));
+                pages.push(Self::of(&start, std::mem::take(&mut rows)));
             }
             rows.push(key, value);
             ControlFlow::Continue(())
         })?;
         if bytes > 0 {
-            pages.push(Self::of(start, rows));
+            pages.push(Self::of(&start, rows));
         }
         Ok(pages)
     }

@@ -49,6 +49,11 @@ impl Rows {
         &self.bytes
     }
 
+    /// The mean size of a row.
+    pub fn mean_bytes(&self) -> usize {
+        self.bytes.len() / self.starts.len().max(1)
+    }
+
     /// How many bytes one takes.
     pub fn bytes_of(key: &[u8], value: &[u8]) -> usize {
         2 * LENGTH + key.len() + value.len()
