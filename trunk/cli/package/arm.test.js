@@ -14,7 +14,7 @@ const run = (program, ...args) => execFileSync(program, args, { encoding: 'utf8'
 
 test('an ARM64 pod links, syncs through a host and survives a kill', async (t) => {
   const out = await folderWith('dist');
-  const built = run(join(ROOT, 'trunk/cli/package/build.sh'), '--arm64', '--prebuilt-wasm', '--binary', BINARY, '--out', out);
+  const built = run(join(ROOT, 'trunk/cli/package/build.sh'), '--arm64', '--prebuilt-wasm', '--quick', '--binary', BINARY, '--out', out);
   const [tarball, deb] = built.split('\n');
   assert.equal(run('dpkg-deb', '--field', deb, 'Architecture'), 'arm64');
   run('tar', '-xf', tarball, '-C', out, '--strip-components=1');

@@ -3,12 +3,13 @@
 set -euo pipefail
 umask 022
 
-readonly USAGE="Usage: $0 [--out FOLDER] [--binary FILE] [--prebuilt-wasm] [--arm64]
+readonly USAGE="Usage: $0 [--out FOLDER] [--binary FILE] [--prebuilt-wasm] [--arm64] [--quick]
 
   --arm64          cross-compile a static binary for 64-bit ARM; needs qemu-aarch64
   --out FOLDER     where to write the packages [default: target/dist]
   --binary FILE    package this binary instead of making a release build
-  --prebuilt-wasm  use sdk/js/wasm as it is"
+  --prebuilt-wasm  use sdk/js/wasm as it is
+  --quick          compress the phone app less, for tests"
 
 have() { command -v "$1" >/dev/null; }
 fail() {
@@ -18,13 +19,14 @@ fail() {
 
 root=$(realpath "$(dirname "$0")/../../..")
 target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
-out=$target/dist binary='' prebuilt_wasm='' arm64=''
+out=$target/dist binary='' prebuilt_wasm='' arm64='' quick=''
 while (($#)); do
   case $1 in
     --out) out=$(realpath -m "${2:?--out needs a folder}"); shift ;;
     --binary) binary=$(realpath -e "${2:?--binary needs a file}"); shift ;;
     --prebuilt-wasm) prebuilt_wasm=yes ;;
     --arm64) arm64=yes ;;
+    --quick) quick=yes ;;
     -h | --help) echo "$USAGE"; exit ;;
     *) fail "unknown option $1"$'\n'"$USAGE" ;;
   esac
@@ -61,7 +63,7 @@ stage() {
   local share=$1/share
   install -D "$binary" "$1/bin/rhizome"
   [ -n "$arm64" ] || strip "$1/bin/rhizome"
-  node trunk/console/phone/build.js "$share/rhizome/app"
+  node trunk/console/phone/build.js ${quick:+--quick} "$share/rhizome/app"
   rhizome man --quiet --to "$share/man/man1"
   gzip -9n "$share"/man/man1/*.1
   mkdir -p "$share"/{bash-completion/completions,zsh/site-functions,fish/vendor_completions.d}

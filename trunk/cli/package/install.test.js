@@ -28,7 +28,7 @@ const head = () => run('git', ['rev-parse', 'HEAD'], { cwd: ROOT });
 
 let packages;
 function built(suffix) {
-  packages ??= run(join(ROOT, 'trunk/cli/package/build.sh'), ['--binary', BINARY, '--prebuilt-wasm', '--out', folder()]);
+  packages ??= run(join(ROOT, 'trunk/cli/package/build.sh'), ['--binary', BINARY, '--prebuilt-wasm', '--quick', '--out', folder()]);
   return packages.split('\n').find((path) => path.endsWith(suffix));
 }
 
@@ -59,6 +59,7 @@ test('the .deb runs the console and the demo', { skip }, async () => {
   run('dpkg', [...dpkg, '--install', built('.deb')]);
   for (const path of [
     'rhizome/app/index.html',
+    'rhizome/app/rhizome_wasm_bg.wasm.br',
     'man/man1/rhizome-service-install.1.gz',
     'bash-completion/completions/rhizome',
     'zsh/vendor-completions/_rhizome',

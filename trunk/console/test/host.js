@@ -21,7 +21,7 @@ export async function newCertificate() {
 
 export async function buildApp() {
   const folder = await folderWith('app');
-  execFileSync(process.execPath, [join(ROOT, 'trunk/console/phone/build.js'), folder]);
+  execFileSync(process.execPath, [join(ROOT, 'trunk/console/phone/build.js'), '--quick', folder]);
   return folder;
 }
 

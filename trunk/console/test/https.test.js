@@ -27,6 +27,22 @@ test('HTTPS serves only the app, for known names, and follows a renewal', { skip
   }
   await assert.rejects(request('/app/', { servername: 'other.test' }), /access denied/);
 
+  for (const name of ['a.wasm', 'a.wasm.gz', 'a.wasm.br', 'old.wasm', 'old.wasm.gz']) {
+    writeFileSync(join(app, name), name);
+  }
+  for (const [file, accepted, encoding, served] of [
+    ['a.wasm', 'gzip, deflate, br, zstd', 'br', 'a.wasm.br'],
+    ['a.wasm', 'gzip, br;q=0.5', 'gzip', 'a.wasm.gz'],
+    ['a.wasm', 'br;q=0', undefined, 'a.wasm'],
+    ['a.wasm', 'identity', undefined, 'a.wasm'],
+    ['old.wasm', 'gzip, br', 'gzip', 'old.wasm.gz'],
+  ]) {
+    const options = { path: `/app/${file}`, agent: false, headers: { 'accept-encoding': accepted } };
+    const [response] = await once(get({ ...defaults, ...options }), 'response');
+    const headers = ['content-encoding', 'content-type', 'vary'].map((name) => response.headers[name]);
+    assert.deepEqual([await text(response), ...headers], [served, encoding, 'application/wasm', 'accept-encoding']);
+  }
+
   const renewed = await newCertificate();
   copyFileSync(renewed.cert, host.cert);
   assert.equal(await request('/app/'), '200 the app', 'the old pair serves until the key is replaced too');

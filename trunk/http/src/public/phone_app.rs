@@ -36,7 +36,7 @@ async fn serve(State(node): State<Node>, mut request: Request) -> Response {
         return StatusCode::NOT_FOUND.into_response();
     };
     *request.uri_mut() = path;
-    match ServeDir::new(dir).precompressed_gzip().try_call(request).await {
+    match ServeDir::new(dir).precompressed_br().precompressed_gzip().try_call(request).await {
         Ok(response) => (HEADERS, response).into_response(),
         Err(_) => StatusCode::NOT_FOUND.into_response(),
     }
