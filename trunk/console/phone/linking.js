@@ -16,6 +16,11 @@ export const defaultDeviceName = () => /iPhone|iPad|Android/.exec(navigator.user
 /** A cloud peer serves the app at this path. A static site is not the cloud peer. */
 export const defaultServer = () => (location.pathname === '/app/' ? location.host : '');
 
+export function relink() {
+  const caution = 'Use only a code from your own device: the documents here are copied to it.';
+  void scanCode(notice('warn', caution));
+}
+
 /** @param {Child} [caution] Shown before the user confirms. */
 export async function scanCode(caution) {
   const modal = dialog('Scan the code');

@@ -14,7 +14,7 @@ import { button, formDialog } from '../../app/ui/controls.js';
 import { h } from '../../app/ui/dom.js';
 import { live } from '../../app/ui/live.js';
 import { isCached } from '../install.js';
-import { scanCode } from '../linking.js';
+import { relink, scanCode } from '../linking.js';
 import { requestPersistentStorage } from '../replica.js';
 import { isGuest, missingStep, syncOf, unsentText } from '../status.js';
 
@@ -31,7 +31,7 @@ export function settings(context, replica) {
       ? 'Imports and backups need a linked computer.'
       : 'Manage devices, imports and backups on your computer.',
     card('This device', live(context, load, storageRows, 'status')),
-    isGuest(context.monitor.status) && guestCard(),
+    isGuest(context.monitor.status) ? guestCard() : relinkCard(),
     mount(context, createElement(OfflineCard, {})),
     appearanceCard(),
     trustNotice(location.host),
@@ -55,6 +55,12 @@ function guestCard() {
   const link = button('Link', () => void scanCode(notice('warn', caution)));
   const detail = 'Link this phone to Rhizome on a computer to back up your private items.';
   return h('div.card', row('devices', 'No computer linked', detail, link));
+}
+
+/** A phone cannot learn of a new cloud peer once the old one is gone. */
+function relinkCard() {
+  const detail = 'If this phone no longer syncs, link it again. It keeps its unsent changes.';
+  return h('div.card', row('devices', 'Changed your provider?', detail, button('Link again', relink)));
 }
 
 async function protect() {

@@ -4,13 +4,13 @@
 import { quarantineRow } from '../../app/data/quarantine.js';
 import { conflictsRow } from '../../app/home/attention.js';
 import { verdict } from '../../app/screens/status.js';
-import { card, notice, row } from '../../app/ui/blocks.js';
+import { card, row } from '../../app/ui/blocks.js';
 import { button, linkButton } from '../../app/ui/controls.js';
 import { h } from '../../app/ui/dom.js';
 import { withStatus } from '../../app/ui/live.js';
 import { href } from '../../app/ui/route.js';
 import { installRow } from '../install.js';
-import { scanCode } from '../linking.js';
+import { relink } from '../linking.js';
 import { assess, missingStep, spaceWarning, syncOf } from '../status.js';
 
 /** The name that a device gets for its identity when a browser links it. */
@@ -34,8 +34,6 @@ export const statusScreen = (context) =>
 /** @param {Status} status */
 function attentionCard(status) {
   const { removed, overruled, spaces } = syncOf(status);
-  const relink = () =>
-    void scanCode(notice('warn', 'Use only a code from your own device: the documents here are copied to it.'));
   const step = missingStep(status);
   const items = [
     step && row('key', step, 'This takes two minutes.', linkButton('Continue', href('devices'))),
