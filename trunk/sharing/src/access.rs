@@ -32,6 +32,16 @@ pub fn open_now(
     lookup(node, identity, space)?.ready()
 }
 
+/// Checks that the identity still has a space. The caller may hold its replica, whereas
+/// [`open_now`] blocks while the replica is being closed, which waits for all holders.
+///
+/// # Errors
+///
+/// Fails if the space is unknown or was left.
+pub fn check_listed(node: &Node, identity: &Arc<Identity>, space: &str) -> Result<(), ApiError> {
+    lookup(node, identity, space).map(drop)
+}
+
 /// The id of the space with this name or id.
 ///
 /// # Errors

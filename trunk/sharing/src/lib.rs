@@ -31,7 +31,7 @@ mod reupload;
 mod stranded;
 mod takeover;
 
-pub use access::{enter, id_of, open_now};
+pub use access::{check_listed, enter, id_of, open_now};
 pub use diagnosis::alarms;
 pub use holdings::list as holdings;
 pub use hosting::host;

@@ -177,7 +177,7 @@ pub(crate) async fn expire(
 fn replica_of(node: &Node, known: &Known) -> Result<Arc<Identity>, ApiError> {
     match &known.replica {
         Some(replica) => Ok(Arc::clone(replica)),
-        None => worker::replica_of(node, known.synced()?),
+        None => worker::replica_of(node, known.synced()?, None),
     }
 }
 

@@ -162,7 +162,9 @@ fn step(
         worker.view.send_modify(|view| view.stop(inbox.requests, None));
         return Ok(None);
     }
-    let replica = replica_of(node, entry)?;
+    // A space reopens only after the session has released its closed replica.
+    let session = session.filter(|session| !session.replica().is_closed());
+    let replica = replica_of(node, entry, session.as_deref().map(Session::replica))?;
     let config = session::prepare(&replica, entry)?;
     let mut session = match session.filter(|session| session.suits(&replica, &config)) {
         Some(session) => session,
@@ -172,15 +174,24 @@ fn step(
     Ok(Some(session))
 }
 
-/// The open identity or space that holds an entry's folder.
-pub(crate) fn replica_of(node: &Node, entry: &Entry) -> Result<Arc<Identity>, ApiError> {
+/// The open identity or space that holds an entry's folder. A caller that still holds the replica
+/// passes it as `held`, because opening a space could then deadlock.
+pub(crate) fn replica_of(
+    node: &Node,
+    entry: &Entry,
+    held: Option<&Arc<Identity>>,
+) -> Result<Arc<Identity>, ApiError> {
     let is_owner = |it: &Arc<Identity>| !it.is_closed() && it.id().to_string() == entry.identity;
     let identity = node.identities().into_iter().find(is_owner).ok_or_else(|| {
         ApiError::new(Problem::NO_IDENTITY, "its identity is not open on this device")
             .hint("rhizome identity list")
     })?;
     let Some(space) = &entry.space else { return Ok(identity) };
-    rhizome_sharing::open_now(node, &identity, space).map_err(|error| {
+    let replica = match held {
+        Some(it) => rhizome_sharing::check_listed(node, &identity, space).map(|()| Arc::clone(it)),
+        None => rhizome_sharing::open_now(node, &identity, space),
+    };
+    replica.map_err(|error| {
         if error.id != Problem::UNKNOWN_NAME.id {
             return error;
         }

@@ -33,7 +33,7 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
 
     let editing = folders.lock().await;
     let (mut entry, moved) = block_in_place(|| identify(caller, wanted, request.name.is_some()))?;
-    let replica = worker::replica_of(node, &entry)?;
+    let replica = worker::replica_of(node, &entry, None)?;
     let (stored, condition) =
         (find_folder(&*replica, &entry.id().to_string())?, Condition::of(&replica).await?);
     let mut folder = stored.clone().unwrap_or_else(|| Folder::new(entry.name.clone()));

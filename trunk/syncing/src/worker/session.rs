@@ -147,7 +147,7 @@ impl Session {
         Arc::ptr_eq(&self.replica, replica) && self.is_vault == config.notes
     }
 
-    pub fn replica(&self) -> &Identity {
+    pub const fn replica(&self) -> &Arc<Identity> {
         &self.replica
     }
 

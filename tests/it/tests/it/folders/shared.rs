@@ -48,6 +48,16 @@ async fn members_share_a_folder_a_reader_only_receives_and_leaving_keeps_the_fil
         "{holdings:?}"
     );
 
+    // Rejoining reopens the space with new keys, while the folder uses it.
+    run(&ben, "data settle --space Trip");
+    run(&ana, "space remove Trip Ben");
+    eventually(&ben, "space show Trip", |space| space["state"] == "removed").await;
+    admit(&ana, &ben);
+    ben.files.write("back.txt", "again");
+    ana.files.receives("back.txt", "again").await;
+    ana.files.remove("back.txt");
+    ben.files.loses("back.txt").await;
+
     run(&ben, "data settle --space Trip");
     run(&ben, "space leave Trip");
     ben.eventually(&["status"], |it| it["folders"][0]["state"] == "paused").await;
