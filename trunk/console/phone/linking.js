@@ -18,18 +18,24 @@ export const defaultServer = () => (location.pathname === '/app/' ? location.hos
 
 export function relink() {
   const caution = 'Use only a code from your own device: the documents here are copied to it.';
-  void scanCode(notice('warn', caution));
+  void scanCode({ caution: notice('warn', caution) });
 }
 
-/** @param {Child} [caution] Shown before the user confirms. */
-export async function scanCode(caution) {
+/**
+ * @typedef {object} LinkOptions
+ * @property {Child} [caution] Shown before the user confirms.
+ * @property {(replica: Replica) => unknown} [onLinked] Takes the open replica. Default: reload.
+ */
+
+/** @param {LinkOptions} options */
+export async function scanCode(options) {
   const modal = dialog('Scan the code');
   const video = h('video.viewfinder', { playsinline: true, 'aria-hidden': 'true' });
   const hint = h('div', { role: 'status' }, 'On your other device, choose “Link a device”.');
   /** @param {string} [link] */
   const next = (link) => {
     modal.close();
-    enterCode(link, caution);
+    enterCode(link, options);
   };
   modal.show(video, hint, button('Type the code instead', () => next()));
   try {
@@ -46,8 +52,9 @@ export async function scanCode(caution) {
   }
 }
 
-/** @type {(link?: string, caution?: Child) => void} */
-export function enterCode(link, caution) {
+/** @type {(link: string | undefined, options: LinkOptions) => void} */
+export function enterCode(link, options) {
+  const { caution, onLinked } = options;
   const modal = dialog('Link this device');
   const name = input({ value: defaultDeviceName(), maxlength: 64 });
   const code = input({ value: link });
@@ -56,7 +63,7 @@ export function enterCode(link, caution) {
   const fields = h('div.stack', caution, typed, field('Device name', name));
   const rescan = () => {
     modal.close();
-    scanCode(caution);
+    scanCode(options);
   };
   const extra = button('Scan a code', rescan, { kind: 'quiet', icon: 'scan' });
   const element = form({ submit: 'Link', extra }, fields, async (report) => {
@@ -69,8 +76,9 @@ export function enterCode(link, caution) {
     };
     hideControls(true);
     report(progress('Looking for your other device…'));
+    let replica;
     try {
-      await Replica.link({
+      replica = await Replica.link({
         code: code.value.trim(),
         as: name.value.trim(),
         address: isWebLink(code.value) ? undefined : `wss://${server.value.trim().replace(/^\w+:\/\//, '')}`,
@@ -84,8 +92,13 @@ export function enterCode(link, caution) {
       if (typed.hidden) [typed.hidden, code.value] = [false, ''];
       throw error;
     }
-    // WebAssembly never returns the memory that the first sync needed.
-    location.reload();
+    if (onLinked) {
+      await onLinked(replica);
+      modal.close();
+    } else {
+      await replica.close();
+      location.reload();
+    }
   });
   modal.show(element);
 }

@@ -15,17 +15,20 @@ import { hasInvite, showJoin } from './join.tsx';
 import { layoutFor } from './layout.js';
 import { Replica } from './replica.js';
 import { welcome } from './screens/welcome.js';
+import { newRoot } from './setup.tsx';
 
-const root = document.getElementById('app') ?? document.body;
 const hasLink = () => location.hash.startsWith('#link=');
 
 // A link that is opened in this tab differs only in its fragment, which loads no page.
 addEventListener('hashchange', () => (hasLink() || hasInvite() || hasSignupLink()) && location.reload());
 
-start().catch((error) => {
+start().catch(showFailure);
+
+/** @param {unknown} error */
+function showFailure(error) {
   const retry = button('Try again', () => location.reload());
-  fill(root, splash('Rhizome could not start', '', errorNotice(error), retry));
-});
+  fill(newRoot(), splash('Rhizome could not start', '', errorNotice(error), retry));
+}
 
 async function start() {
   // A static site may not send `frame-ancestors`.
@@ -42,12 +45,20 @@ async function start() {
     return showSignUp({ link: location.href, replica });
   }
   if (isSignup) history.replaceState(null, '', '#/');
-  if (!replica) return fill(root, welcome(link));
-  const backend = await replicaBackend(replica);
-  const monitor = new Monitor(backend, await backend.call('status', {}));
-  startShell(root, backend, monitor, layoutFor(replica, monitor.status));
-  backend.offline?.follow(monitor);
+  // After a reload, the previous page's replica would stay in memory while the next one opens.
+  /** @param {Replica} linked */
+  const onLinked = (linked) => showApp(linked).catch(showFailure);
+  if (!replica) return fill(newRoot(), welcome(link, { onLinked }));
+  await showApp(replica);
   // Any site can open a link, and linking would copy this device's documents to its identity.
   if (link) toast('Code ignored: this device is already set up');
   if (isSignup) toast('This device is already set up');
+}
+
+/** @param {Replica} replica */
+async function showApp(replica) {
+  const backend = await replicaBackend(replica);
+  const monitor = new Monitor(backend, await backend.call('status', {}));
+  startShell(newRoot(), backend, monitor, layoutFor(replica, monitor.status));
+  backend.offline?.follow(monitor);
 }

@@ -63,7 +63,11 @@ export class Replica {
     };
     const replica = new Replica(await open({ ...invitation, onApproved }));
     await replica.#awaitCheckpoint();
-    await replica.#seat.close();
+    return replica;
+  }
+
+  close() {
+    return this.#seat.close();
   }
 
   /**
@@ -95,12 +99,15 @@ export class Replica {
   /** @param {SignInOptions} options @param {string} name */
   static async signIn(options, name) {
     await loadModule();
+    /** @type {Awaited<ReturnType<typeof open>>[]} */
+    const seats = [];
     const signingIn = (await loadAccount()).signIn(options, async (invitation) => {
-      const pod = new OpenPod(await open(invitation));
+      seats.push(await open(invitation));
       localStorage.setItem(IDENTITY_NAME, name);
-      return pod;
+      return new OpenPod(seats[0]);
     });
-    await (await signingIn.catch(rethrowPlain)).close();
+    await signingIn.catch(rethrowPlain);
+    return new Replica(seats[0]);
   }
 
   /** @returns {Account} */

@@ -5,12 +5,16 @@ import { Notice, type Parent } from '../app/components/blocks.tsx';
 import { href } from '../app/ui/route.js';
 import { mustInstallFirst } from './install.js';
 
-export function showSetup(page: VNode) {
-  const root = document.createElement('div');
+/** Unmounts the current page, and returns an empty element in its place. */
+export function newRoot() {
+  const [old, root] = [document.getElementById('app'), document.createElement('div')];
   root.id = 'app';
-  document.getElementById('app')?.replaceWith(root);
-  render(page, root);
+  if (old) render(null, old);
+  old?.replaceWith(root);
+  return root;
 }
+
+export const showSetup = (page: VNode) => render(page, newRoot());
 
 export function restart(screen: Parameters<typeof href>[0] = 'home') {
   history.replaceState(null, '', href(screen));

@@ -1,12 +1,13 @@
 // Measures how Notes scales, and the phone app's memory. Linux only; see docs/benchmarks.md.
 // Usage: node trunk/console/test/notes-scale.js [LARGE [SMALL [RUNS]]]
+// With 0 runs, it measures only memory.
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Tab } from './browser.js';
 import { buildApp, startHost } from './host.js';
 import { approve, launchFor, newPhone } from './phone.js';
-import { Pod, folderWith } from './pod.js';
+import { Pod, folderWith, until } from './pod.js';
 
 const [LARGE = 20_000, SMALL = 200, RUNS = 7] = process.argv.slice(2).map(Number);
 
@@ -27,9 +28,12 @@ const body = () => Array.from({ length: 170 }, word).join(' ');
 const host = await startHost(scope, await buildApp());
 const browser = await launchFor(scope, host);
 try {
-  const [small, large] = [await podWith(SMALL), await podWith(LARGE)];
-  await compareScreens([small, large]);
-  await small.stop();
+  const large = await podWith(LARGE);
+  if (RUNS > 0) {
+    const small = await podWith(SMALL);
+    await compareScreens([small, large]);
+    await small.stop();
+  }
   await measurePhone(large);
 } finally {
   await Promise.all(cleanups.map((cleanup) => cleanup()));
@@ -99,11 +103,18 @@ async function measurePhone(pod) {
   await phone.click('Link this device', 'Link');
   await approve(laptop, phone);
   await laptop.page.close();
-  await reportMemory(phone, 'first sync');
+  // Each chunk of the index has about 1,000 notes.
+  await until('the index is saved', async () => (await phone.page.evaluate(savedChunks)) > LARGE / 2000);
+  const renderer = await reportMemory(phone, 'first sync');
 
+  // As on a phone, the app restarts in a new process. Its service worker would keep the old one.
   const previous = phone.page;
   phone.page = await previous.context().newPage();
   await previous.close();
+  const session = await phone.page.context().newCDPSession(phone.page);
+  await session.send('ServiceWorker.enable');
+  await session.send('ServiceWorker.stopAllWorkers');
+  await until('the renderer has ended', () => !existsSync(`/proc/${renderer}`));
   await phone.page.goto('https://pods.test/app/#/notes');
   await phone.sees(/^Note \d/);
   await phone.top.getByText('Reading your notes').waitFor({ state: 'detached' });
@@ -113,15 +124,25 @@ async function measurePhone(pod) {
   await reportMemory(phone, 'restart, list, search and read');
 }
 
-/** Prints the largest renderer's resident memory, without Chromium's shared program files. */
+/** Runs in the page. */
+async function savedChunks() {
+  const done = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
+  const database = await done(indexedDB.open('rhizome/console'));
+  const head = await done(database.transaction('identity').objectStore('identity').get('index'));
+  database.close();
+  return head?.chunks.length ?? 0;
+}
+
+/** Prints the largest renderer's memory without Chromium's shared files, and returns its id. */
 async function reportMemory(phone, step) {
   await phone.page.requestGC();
   const { processInfo } = await (await browser.newBrowserCDPSession()).send('SystemInfo.getProcessInfo');
   const renderers = processInfo.filter(({ type }) => type === 'renderer').map(({ id }) => {
     const status = readFileSync(`/proc/${id}/status`, 'utf8');
     const mb = (field) => Math.round((new RegExp(`${field}:\\s*(\\d+)`).exec(status)?.[1] ?? 0) * 1.024e-3);
-    return [mb('VmRSS') - mb('RssFile'), mb('VmHWM') - mb('RssFile')];
+    return [mb('VmRSS') - mb('RssFile'), mb('VmHWM') - mb('RssFile'), id];
   });
-  const [now, peak] = renderers.sort((a, b) => b[1] - a[1])[0];
+  const [now, peak, id] = renderers.sort((a, b) => b[1] - a[1])[0];
   console.log(`Phone memory, ${step}, ${LARGE} notes: ${now} MB, peak ${peak} MB`);
+  return id;
 }

@@ -9,7 +9,7 @@ import { KitForm, VERBATIM, serverOf, useText } from './parts.tsx';
 
 export const hasSignupLink = () => location.hash.startsWith('#signup=');
 
-type Props = { link?: string; replica?: Replica };
+type Props = { link?: string; replica?: Replica; onLinked?: (replica: Replica) => unknown };
 
 /** Any site can open a sign-up link, so nothing is sent until the user agrees. */
 export const showSignUp = (props: Props = {}) => showSetup(<SignUp {...props} />);
@@ -48,13 +48,16 @@ function SignUp({ link: opened, replica }: Props) {
 
 const addressIn = (link: string) => /#signup=[^@]*@(.*)/.exec(link)?.[1] ?? '';
 
-function SignIn({ link: known, replica }: Props) {
+function SignIn({ link: known, replica, onLinked }: Props) {
   const [server, name] = [useText(defaultServer()), useText(replica?.identityName)];
   const signIn = async (kit: string) => {
     const typed = server.value.trim();
     const address = `wss://${serverOf(typed).replace(/\/(app\/?)?$/, '')}`;
     const link = known ?? (addressIn(typed) ? typed : address);
-    await Replica.signIn({ link, kit, as: defaultDeviceName() }, name.value.trim());
+    const opened = await Replica.signIn({ link, kit, as: defaultDeviceName() }, name.value.trim());
+    history.replaceState(null, '', '#/');
+    if (onLinked) return void (await onLinked(opened));
+    await opened.close();
     restart();
   };
   return (

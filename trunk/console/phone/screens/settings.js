@@ -52,7 +52,7 @@ const storageRows = ({ persistent, cached, bytes }) => [
 
 function guestCard() {
   const caution = 'Use only a code from your own computer: the documents here are copied to it.';
-  const link = button('Link', () => void scanCode(notice('warn', caution)));
+  const link = button('Link', () => void scanCode({ caution: notice('warn', caution) }));
   const detail = 'Link this phone to Rhizome on a computer to back up your private items.';
   return h('div.card', row('devices', 'No computer linked', detail, link));
 }

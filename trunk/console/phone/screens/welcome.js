@@ -9,17 +9,21 @@ import { installRow, mustInstallFirst } from '../install.js';
 import { showJoin } from '../join.tsx';
 import { enterCode, scanCode } from '../linking.js';
 
-/** @param {string} [link] The link with which the camera app opened this page. */
-export function welcome(link) {
+/**
+ * @param {string | undefined} link The link with which the camera app opened this page.
+ * @param {import('../linking.js').LinkOptions} options
+ */
+export function welcome(link, options) {
+  const [enter, scan] = [() => enterCode(link, options), () => void scanCode(options)];
   const kind = mustInstallFirst() ? 'secondary' : 'primary';
   const actions = link
-    ? [button('Link this device', () => enterCode(link), { kind }), button('Scan another code', () => void scanCode())]
+    ? [button('Link this device', enter, { kind }), button('Scan another code', scan)]
     : [
         button('Create an account', () => showSignUp(), { kind }),
-        button('Sign in', () => showSignIn()),
+        button('Sign in', () => showSignIn(options)),
         h('p.muted', 'Or link to a device that already has your data:'),
-        button('Scan the code', () => void scanCode(), { icon: 'scan' }),
-        button('Type the code', () => enterCode()),
+        button('Scan the code', scan, { icon: 'scan' }),
+        button('Type the code', enter),
         button('I have an invite link', () => showJoin(), { kind: 'quiet' }),
       ];
   return splash(
