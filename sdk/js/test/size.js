@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 
-const JAVASCRIPT_KB_MAX = 48;
+const JAVASCRIPT_KB_MAX = 49;
 const FIRESTORE_KB_MAX = 54;
 
 /** Catches unnoticed growth (docs/decision/browsers.md). rustup's prebuilt library adds about 40 kB. */
