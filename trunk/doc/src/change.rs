@@ -36,7 +36,8 @@ impl Doc {
             created_ms: record.created_ms,
             updated_ms: record.changed_ms(),
             pending: record.pending > 0,
-            at: record.at,
+            // No transaction may pass on the strength of outdated contents.
+            at: if record.is_deferred() { Some(Position::default()) } else { record.at },
             conflicts: record.conflicts.len(),
             marked: record.marked(),
         }))

@@ -42,6 +42,15 @@ pub struct Delivered {
     pub is_deferred: bool,
 }
 
+impl Record {
+    /// Whether this view lacks events that the device has received. Its contents and its pending
+    /// count must not decide a conditional write.
+    #[must_use]
+    pub const fn is_deferred(&self) -> bool {
+        self.pending == UNCOUNTED
+    }
+}
+
 impl Work<'_, '_> {
     /// Marks the documents that earlier calls deferred as stale, and returns them.
     pub(super) fn resume_deferred(&mut self) -> Result<Vec<DocPath>, DocumentError> {
@@ -86,7 +95,7 @@ impl Work<'_, '_> {
         let refolded = self.refold()?;
         for path in skipped {
             // A refold also covers the documents that share a rejected batch with a stale one.
-            if self.view(&path)?.pending == UNCOUNTED {
+            if self.view(&path)?.is_deferred() {
                 deferred.push(path);
             }
         }
@@ -108,7 +117,7 @@ impl Work<'_, '_> {
         moved: &mut Option<Record>,
     ) -> Result<bool, DocumentError> {
         let (mut view, min) = (self.view(path)?, deferral.pending_min.max(1));
-        let is_deferred = view.pending == UNCOUNTED;
+        let is_deferred = view.is_deferred();
         if self.urgent.contains(path) || view.pending == 0 || !(is_deferred || deferral.may_begin) {
             return Ok(false);
         }

@@ -120,6 +120,18 @@ fn a_merge_refolds_only_the_end_of_the_queue() {
 }
 
 #[test]
+fn the_version_of_a_deferred_view_fails_a_transaction() {
+    let replica = merging();
+    let is_unchanged = || {
+        let reads = [(path("n/a"), replica.doc("n/a").unwrap().at)];
+        documents().unchanged(&Overlay::new(&replica.index), &reads).unwrap().is_ok()
+    };
+    assert!(!is_unchanged());
+    replica.deliver(&[]);
+    assert!(is_unchanged());
+}
+
+#[test]
 fn urgent_deliveries_end_the_deferral() {
     let transaction = |ops: Vec<Mutation>| {
         let batch = Batch::transaction(Terms { reads: Vec::new(), until: 9 }, ops);
