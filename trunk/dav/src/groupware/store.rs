@@ -20,7 +20,7 @@ use rhizome_handlers::write::{Wait, write_own};
 use rhizome_handlers::{EditGuard, Platform};
 use rhizome_identity::Role;
 use rhizome_node::Identity;
-use rhizome_request::{DEFAULT_APP, api_error};
+use rhizome_request::DEFAULT_APP;
 use rhizome_schema::DocPath;
 use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::runtime;
@@ -74,11 +74,10 @@ impl Store {
     /// Those of the documents that exist.
     pub fn read(&self, paths: &[DocPath]) -> Result<Vec<Document>> {
         let (handle, mut found) = (&self.replica.handle, Vec::new());
-        let documents = handle.documents(DEFAULT_APP);
         for path in paths {
-            let read = documents.get(handle.index(), path);
-            if let Some(document) = read.map_err(|error| api_error::documents(&error))? {
-                found.push(Document { path: path.clone(), fields: Arc::clone(&document.fields) });
+            if let Some(fields) = handle.current_record(DEFAULT_APP, path)?.and_then(|it| it.value)
+            {
+                found.push(Document { path: path.clone(), fields });
             }
         }
         Ok(found)

@@ -10,7 +10,7 @@ use crate::listeners::registry::Registry;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
-use rhizome_doc::{AnswerError, DocumentError, Documents, Query};
+use rhizome_doc::{AnswerError, DocumentError, Documents, Query, Record};
 use rhizome_engine::Edited;
 pub use rhizome_handlers::write::WriteDone;
 use rhizome_identity::{DeviceId, IdentityId};
@@ -19,10 +19,11 @@ use rhizome_replica::{
     Access, Base, BringBack, Command, CommandError, Message, OrderNews, Outcome, PinSet, Repair,
     Replica, Write,
 };
+use rhizome_schema::DocPath;
 use rhizome_store::{Moment, PointInTime, Store};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot, watch};
 
 /// Why an actor gave no answer.
@@ -168,6 +169,25 @@ impl Handle {
     pub fn documents(&self, app: &str) -> Documents {
         let handle = self.clone();
         Documents::new(app).on_damaged_index(move |wanted| handle.keep_index(wanted))
+    }
+
+    /// Reads a document for a conditional write. Blocks the thread while a merge defers its view.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index is unreadable, or the identity closes meanwhile.
+    pub fn current_record(&self, app: &str, path: &DocPath) -> Result<Option<Record>, ApiError> {
+        loop {
+            let record = Documents::new(app).record(self.index(), path);
+            match record.map_err(|error| rhizome_request::api_error::documents(&error))? {
+                Some(record) if record.is_deferred() => {}
+                record => return Ok(record),
+            }
+            if self.ask.is_closed() {
+                return Err(self.closed().into());
+            }
+            std::thread::sleep(Duration::from_millis(10));
+        }
     }
 
     /// Ticks after every batch.

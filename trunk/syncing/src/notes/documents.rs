@@ -178,7 +178,8 @@ impl Notes {
 
     /// A document's record, also if it is deleted.
     pub fn record(&self, document: &DocPath) -> Result<Option<Record>, StoreError> {
-        record(&self.replica, document).map_err(|error| store_error(&error))
+        let record = self.replica.handle.current_record(DEFAULT_APP, document);
+        record.map_err(|error| store_error(&error))
     }
 
     /// Notes the state in which a document was handled, so that a later conflict is noticed.
