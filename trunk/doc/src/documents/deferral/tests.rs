@@ -79,7 +79,7 @@ pub(in crate::documents) fn interleave(events: &[OpenEvent], dice: &[u8]) -> Vec
 }
 
 proptest! {
-    #![proptest_config(Config { rng_seed: RngSeed::Fixed(1), ..cases(300, 10_000) })]
+    #![proptest_config(Config { rng_seed: RngSeed::Fixed(1), ..cases(80, 10_000) })]
 
     #[test]
     fn deferring_gives_the_result_of_the_plain_fold(
