@@ -140,6 +140,7 @@ pub async fn start_link(
     let node = caller.node();
     let identity = caller.identity()?;
     rhizome_node::identity::membership::only_admins(&identity).await?;
+    Box::pin(renew_checkpoint(&identity)).await?;
     let inputs = node.state::<Linking>().open().ok_or_else(|| {
         let busy = ApiError::new(Problem::LINK_BUSY, "linking is already in progress");
         busy.hint("rhizome device link --cancel")
@@ -177,6 +178,23 @@ pub async fn start_link(
         Some(AdmitterOutcome::Refused(why)) => Err(refused(why)),
         None => Err(ApiError::new(Problem::INTERRUPTED, "linking was interrupted")),
     }
+}
+
+/// After a restore, a host may have no history and only the checkpoint of a removed device. A new
+/// device does not trust that, so it could not sync through the host.
+async fn renew_checkpoint(identity: &Identity) -> Result<(), ApiError> {
+    let is_needed = identity.handle.look(|replica, access| {
+        let mut devices = replica.control().state().devices();
+        devices.any(|(_, it)| it.is_live() && !it.holds_keys())
+            && !matches!(replica.standing(access), Ok(None))
+            && !matches!(replica.lacks_trusted_checkpoint(access), Ok(false))
+    });
+    if is_needed.await?
+        && let Err(error) = rhizome_node::snapshot::cut_confirmed(identity).await
+    {
+        tracing::warn!(%error, "cannot create a checkpoint for the new device");
+    }
+    Ok(())
 }
 
 /// The person typed the digits that the newcomer shows.

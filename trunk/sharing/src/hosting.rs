@@ -56,6 +56,18 @@ pub(crate) async fn remove_host(space: &Identity, device: DeviceId) -> Result<()
     confirmation(space, "the removal of the old cloud peer").await
 }
 
+/// A new host gets no pruned history, so it needs a current owner device's checkpoint to serve new
+/// devices. A restored space has only that of the lost device.
+async fn checkpoint_if_pruned(space: &Identity) -> Result<(), ApiError> {
+    let has_history = space.handle.look(|it, access| matches!(it.standing(access), Ok(None)));
+    if !has_history.await?
+        && let Err(error) = rhizome_node::snapshot::cut_confirmed(space).await
+    {
+        tracing::warn!(%error, "cannot create a checkpoint for the new host");
+    }
+    Ok(())
+}
+
 impl Membership {
     /// Adds a host, unless the space has one that can return. A host's address is saved last, so an
     /// interrupted attempt is repeated.
@@ -87,6 +99,7 @@ impl Membership {
         for host in Vec::from_iter(health.hosts().filter(is_replaced).map(|host| host.id)) {
             remove_host(space, host).await?;
         }
+        Box::pin(checkpoint_if_pruned(space)).await?;
         self.make_voter(space, device, &addresses).await.map(|()| device)
     }
 
