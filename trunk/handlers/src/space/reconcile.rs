@@ -50,6 +50,9 @@ impl Membership {
     async fn run_steps(&self, candidate: &mut Option<DeviceKeys>) -> Result<(), ApiError> {
         let platform = self.platform();
         platform.prepare(self).await?;
+        if platform.profile().is_page {
+            self.read_newer_log().await?;
+        }
         for _ in 0..STEPS_MAX {
             let entry = self.find_entry()?.filter(|_| !platform.identity().has_moved());
             let Some(entry) = entry else { return Ok(()) };
@@ -84,6 +87,30 @@ impl Membership {
             }
         }
         Err(ApiError::new(Problem::ABORTED, "the space's membership keeps changing"))
+    }
+
+    /// Fetches the control log if the keyring names a voter that the replica does not know. A rekey
+    /// on the outdated log would fork it, and a page has no other way to follow the new voter.
+    async fn read_newer_log(&self) -> Result<(), ApiError> {
+        let Some(entry) = self.find_entry()?.filter(Entry::is_listed) else { return Ok(()) };
+        let Some(space) = self.open().await? else { return Ok(()) };
+        let voters = entry.voters();
+        let is_outdated = space.look(move |it, _| {
+            let state = it.control().state();
+            state.is_live(&it.device()) && voters.keys().any(|id| state.device(id).is_none())
+        });
+        if !is_outdated.await? || !self.platform().connected(&*space).is_empty() {
+            return Ok(());
+        }
+        for key in entry.keys() {
+            match self.petition(&key, &Intent::Read).await {
+                Ok(log) => return self.take(&log).await,
+                Err(error) if error.id == Problem::NOT_PERMITTED.id => {}
+                // An unreachable voter must not delay a rekey. The next reconciliation tries again.
+                Err(_) => break,
+            }
+        }
+        Ok(())
     }
 
     async fn next_step(&self, person: Person, entry: Entry) -> Result<Option<Step>, ApiError> {
