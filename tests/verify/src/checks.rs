@@ -156,6 +156,13 @@ pub const CHECKS: &[Check] = &[
         run: js::install,
     },
     Check {
+        name: "story",
+        about: "all features of the installed package, through losses and restores",
+        daily: false,
+        needs: &[WasmTarget, Node, SDK, CONSOLE, Chromium],
+        run: js::story,
+    },
+    Check {
         name: "arm",
         about: "the ARM64 package syncs with a native pod, under emulation",
         daily: false,

@@ -59,6 +59,12 @@ pub fn install(root: &Path, options: Options) -> Outcome {
     with_package(&[build::with_settings(tests)], root, options)
 }
 
+/// Follows two people through all features of the installed package. Each wait has a timeout.
+pub fn story(root: &Path, options: Options) -> Outcome {
+    let test = test_runner("node", root).with(&["--test", "trunk/cli/test/story/story.test.js"]);
+    with_package(&[test], root, options)
+}
+
 /// Measures the package's download size.
 pub fn size(root: &Path, options: Options) -> Outcome {
     with_package(&[script("size", root).measuring()], root, options)

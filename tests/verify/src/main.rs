@@ -230,8 +230,9 @@ mod tests {
         assert_eq!(daily, every_day);
         assert_eq!(options, Options::default());
         let (nightly, options) = names(ask(&["nightly"]).unwrap());
-        let only_nightly =
-            ["engines", "install", "arm", "release", "minimal", "mixed", "planted", "fuzz"];
+        let only_nightly = [
+            "engines", "install", "story", "arm", "release", "minimal", "mixed", "planted", "fuzz",
+        ];
         assert_eq!(nightly, [&every_day[..], &only_nightly].concat());
         assert!(options.long);
     }

@@ -47,11 +47,11 @@ export class Pod {
     return Pod.configured(t, {}, ...flags);
   }
 
-  /** `command` is not a setting: it replaces the binary that runs the pod. */
-  static async configured(t, { command, ...settings }, ...flags) {
+  /** Two options are not settings: `command` replaces the binary, and apps connect to `appPort`. */
+  static async configured(t, { command, appPort = 0, ...settings }, ...flags) {
     const lines = Object.entries(settings).map(([key, value]) => `${key} = ${JSON.stringify(value)}`);
     // Port 0 keeps the apps' listener off the default port, which other pods may want.
-    const dir = await folderWith('pod', { 'apps.json': '{"version":1,"port":0,"apps":[]}' });
+    const dir = await folderWith('pod', { 'apps.json': `{"version":1,"port":${appPort},"apps":[]}` });
     await writeFile(join(dir, 'config.toml'), ['[pod]', ...lines].join('\n'));
     const pod = Object.assign(new Pod(), { dir, flags, command, home: dirname(dir) });
     t.after(() => pod.stop());

@@ -60,7 +60,8 @@ function guestCard() {
 /** A phone cannot learn of a new cloud peer once the old one is gone. */
 function relinkCard() {
   const detail = 'If this phone no longer syncs, link it again. It keeps its unsent changes.';
-  return h('div.card', row('devices', 'Changed your provider?', detail, button('Link again', relink)));
+  const link = button('Link again', relink);
+  return h('div.card', row('devices', 'Changed your provider?', detail, link));
 }
 
 async function protect() {

@@ -5,7 +5,9 @@ import { once } from 'node:events';
 import { appendFileSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { createServer } from 'node:https';
+import { connect } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { setTimeout as pause } from 'node:timers/promises';
 import { TIMEOUT_MS } from '../../../console/test/pod.js';
 import { FOLDER } from './namespace.js';
@@ -29,6 +31,7 @@ function listen() {
   const [cert, key] = ['cert.pem', 'key.pem'].map((file) => readFileSync(join(FOLDER, file)));
   const server = createServer({ cert, key, keepAliveTimeout: 0 }, dispatch);
   server.on('secureConnection', (socket) => socket.unref());
+  server.on('upgrade', forwardWebSocket);
   return once(server.listen(443, '127.0.0.1').unref(), 'listening');
 }
 
@@ -41,6 +44,16 @@ function dispatch(incoming, response) {
     reply.on('error', () => response.destroy()).pipe(response.writeHead(reply.statusCode, reply.headers));
   });
   return incoming.pipe(forwarded.on('error', () => response.headersSent || response.writeHead(502).end()));
+}
+
+function forwardWebSocket({ headers, url }, socket, head) {
+  const target = routes.get(headers.host);
+  if (typeof target !== 'number') return socket.destroy();
+  const upstream = connect(target, '127.0.0.1').unref();
+  const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+  upstream.write(`GET ${url} HTTP/1.1\r\n${lines.join('')}\r\n`);
+  upstream.write(head);
+  return pipeline(socket, upstream, socket, () => socket.destroy());
 }
 
 /** Polls until `look` resolves with a truthy value, and returns it. A rejection counts as not yet. */

@@ -10,7 +10,7 @@ import { folderWith } from '../../../console/test/pod.js';
 /** Holds `hosts`, `ca.pem`, `cert.pem` and `key.pem`. Set only inside the namespace. */
 export const FOLDER = process.env.RHIZOME_NAMESPACE;
 
-const HOSTS = ['pods.test', 'other.test', 'new.test'].flatMap((domain) => [domain, `social.${domain}`]);
+const HOSTS = ['pods.test', 'other.test', 'new.test'].flatMap((domain) => [domain, `social.${domain}`, `*.sites.${domain}`]);
 const NAMES = [...HOSTS, 'snac.test', 'fedify.test', '*.mock.test'];
 
 const ENTER = `ip link set lo up
