@@ -163,6 +163,20 @@ impl Forks {
         astray.try_for_each(|(log, _)| seek_log(logs, io, device, *log))
     }
 
+    /// Repeats the request for a missing branch of `log`, unless the event has just been staged.
+    pub(crate) fn seek_again(
+        &self,
+        logs: &Logs,
+        io: &mut Io,
+        device: DeviceId,
+        log: LogId,
+    ) -> Result<()> {
+        let Some(head) = self.sought.get(&log) else { return Ok(()) };
+        let differs = logs.held(&log) >= head.seq
+            && logs.event_id(io.access, &log, head.seq)? != Some(head.id);
+        if differs || self.is_known(&log) { seek_log(logs, io, device, log) } else { Ok(()) }
+    }
+
     /// Stores and sends the proof that `log` forks at `at`, if it is new or extends the known one.
     pub(crate) fn store_fork(
         &mut self,

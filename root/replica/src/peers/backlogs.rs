@@ -149,7 +149,6 @@ impl Peers {
             let Peer { backlogs, standby, session, enough, .. } = peer;
             let has_other_source =
                 |log: &LogId| active.contains(log) && backlogs.iter().all(|it| it.log != *log);
-            let before = standby.len();
             for Standby { log, .. } in standby.extract_if(.., |it| !has_other_source(&it.log)) {
                 let after = logs.held(&log);
                 if session.theirs(&log) < after {
@@ -157,10 +156,8 @@ impl Peers {
                     io.send(*device, Message::Heads { heads: vec![(log, logs.signed(&log))] });
                 }
                 io.send(*device, Message::Want { log, after });
-            }
-            if standby.len() < before {
                 // `Want` replaces an earlier request for another branch.
-                forks.seek_from(logs, io, *device)?;
+                forks.seek_again(logs, io, *device, log)?;
             }
             for log in active.iter().copied().filter(has_other_source) {
                 let is_stopped = enough.contains(&log) || standby.iter().any(|it| it.log == log);
