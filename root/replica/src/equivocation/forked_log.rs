@@ -155,11 +155,19 @@ impl Forks {
     }
 
     /// Asks a peer that has just connected for the missing branches.
-    pub(crate) fn seek_from(&self, logs: &Logs, io: &mut Io, device: DeviceId) -> Result<()> {
+    pub(crate) fn seek_from(
+        &self,
+        logs: &Logs,
+        peers: &Peers,
+        io: &mut Io,
+        device: DeviceId,
+    ) -> Result<()> {
         // Events that are merely late arrive through the sync session.
         let is_astray =
             |(log, head): &(&LogId, &Head)| logs.held(log) >= head.seq || self.is_known(log);
-        let mut astray = self.sought.iter().filter(is_astray);
+        // A peer that stands by is asked when it resumes.
+        let astray = self.sought.iter().filter(is_astray);
+        let mut astray = astray.filter(|(log, _)| !peers.stands_by(&device, log));
         astray.try_for_each(|(log, _)| seek_log(logs, io, device, *log))
     }
 
@@ -172,8 +180,7 @@ impl Forks {
         log: LogId,
     ) -> Result<()> {
         let Some(head) = self.sought.get(&log) else { return Ok(()) };
-        let differs = logs.held(&log) >= head.seq
-            && logs.event_id(io.access, &log, head.seq)? != Some(head.id);
+        let differs = logs.event_id(io.access, &log, head.seq)?.is_some_and(|id| id != head.id);
         if differs || self.is_known(&log) { seek_log(logs, io, device, log) } else { Ok(()) }
     }
 

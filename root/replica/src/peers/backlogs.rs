@@ -76,6 +76,10 @@ impl Peers {
         self.backlogs().filter(|backlog| backlog.is_active()).map(|backlog| backlog.log)
     }
 
+    pub(crate) fn stands_by(&self, device: &DeviceId, log: &LogId) -> bool {
+        self.peers.get(device).is_some_and(|peer| peer.standby.iter().any(|it| it.log == *log))
+    }
+
     fn backlogs(&self) -> impl Iterator<Item = &Backlog> {
         self.peers.values().flat_map(|peer| &peer.backlogs)
     }

@@ -387,7 +387,7 @@ impl Replica {
         self.members.send_lost_epochs(&self.keys, &mut self.peers, device, io.effects);
         self.forks.send_fork_proofs(device, io.effects);
         send_unsequenced_heads(&self.logs, &self.peers, io, device)?;
-        self.forks.seek_from(&self.logs, io, device)?;
+        self.forks.seek_from(&self.logs, &self.peers, io, device)?;
         self.members.send_side_records(&self.order, device, io.effects);
         if self.order.votes_with(&self.members, &device)
             || self.members.knows_newcomers(self.members.lost())
