@@ -1,8 +1,8 @@
 //! A page: the rows of one range of keys as they were saved, and what changed since on top of them.
 //!
-//! What was saved is compressed, and stays so until somebody asks for one of its rows. A page of small
-//! rows then stays decompressed, because decompressing it costs far more than using one row. A page
-//! of large rows stays only while it is in the [`Cache`].
+//! What was saved is compressed, and stays so until somebody asks for one of its rows. A page of
+//! small rows then stays decompressed, because decompressing it costs far more than using one row.
+//! A page of large rows stays only while it is in the [`Cache`].
 
 use super::cache::Cache;
 use super::rows::Rows;
