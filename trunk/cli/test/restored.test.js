@@ -4,22 +4,27 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Pod, folderWith } from '../../console/test/pod.js';
+import { freeAddress } from '../../console/test/ports.js';
 import { startHost } from '../../site/test/support.js';
 import { eventually, file, run, stream } from './story/commands.js';
 
 test('a restored pod gives its new host checkpoints of its own', async (t) => {
-  const starting = [Pod.empty(t), Pod.empty(t), Pod.withIdentity(t, 'Ben'), startHost(t)];
-  const [lost, ana, ben, host] = await Promise.all(starting);
+  const listen = await freeAddress();
+  const starting = [Pod.configured(t, { listen }), Pod.empty(t), startHost(t)];
+  const [lost, ana, host] = await Promise.all(starting);
   const backup = join(await folderWith('disk'), 'backup.car');
   await run(lost, 'init --name Ana --device-name lost');
   await run(lost, 'space create Trip');
   await run(lost, 'data set notes/plan city=Rome --space Trip --wait committed');
-  await run(lost, 'backup create', backup);
+  const { spaces } = await run(lost, 'backup create', backup);
   const words = await file('words', (await run(lost, 'recovery kit')).words);
   await lost.stop();
+  // Another pod at the lost address refuses at once, which avoids dial timeouts.
+  const ben = await Pod.configured(t, { listen });
+  await run(ben, 'init --name Ben');
 
   await run(ana, 'backup restore --offline --retire lost --words-file', words, backup);
-  await run(ana, 'space reform Trip');
+  await run(ana, 'space restore', spaces[0]);
   await run(ana, 'peer add', (await run(host, 'admin invite create')).url);
   await run(ana, 'space host Trip');
   await stream(ana, 'device link')('words');
