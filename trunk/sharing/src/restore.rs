@@ -35,6 +35,9 @@ const READ_ONLY: &str = "it accepts writes once this device reaches its cloud pe
 /// How often an identity's unfinished restore is checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
+/// How many polls a refused device waits for a new member key: three seconds.
+const KEY_POLLS_MAX: usize = 15;
+
 /// Restores a space whose voter is unreachable. An owner takes it over, and any other member gets
 /// a read-only copy.
 ///
@@ -104,6 +107,27 @@ impl Membership {
         command(&*space, Command::Take(Box::new(record))).await?;
         self.home().remove_note(READ_ONLY_NOTE);
         Ok(())
+    }
+
+    /// Enrolls during an identity's restore. Retiring the lost device makes the member's other
+    /// devices replace the key at this very moment, so a refusal waits briefly for the new one.
+    async fn enroll_restored(&self, device: Device) -> Result<(), ApiError> {
+        let mut tried = self.entry()?;
+        let mut outcome = self.enroll(&tried, device.clone()).await;
+        for _ in 0..KEY_POLLS_MAX {
+            if outcome.as_ref().err().is_none_or(|it| it.id != Problem::NOT_PERMITTED.id) {
+                break;
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+            // No task refreshes the cached keyring before the restore has ended.
+            crate::keyring::read(&self.node, &self.identity)?;
+            let entry = self.entry()?;
+            if entry != tried {
+                outcome = self.enroll(&entry, device.clone()).await;
+                tried = entry;
+            }
+        }
+        outcome
     }
 
     /// Ends the read-only state after an enrollment. The backup's unconfirmed changes get time to
@@ -185,7 +209,7 @@ impl SpaceAccess for Access {
         if membership.replica()?.is_none() {
             let keys = turn.get_or_insert_with(|| DeviceKeys::from_bytes(&clock::random())).clone();
             let device = Device { keys, kind: person(&**identity).await?.kind };
-            let enrolled = membership.enroll(&membership.entry()?, device).await;
+            let enrolled = membership.enroll_restored(device).await;
             membership.slot().set_installing(false);
             let key = membership.entry()?.keys().into_iter().next();
             if enrolled.as_ref().is_err_and(|error| error.id == Problem::PEER_REFUSED.id)
