@@ -77,3 +77,25 @@ async fn a_device_that_the_system_ends_takes_its_leave() {
     };
     until("the phone is known to be gone", Duration::from_secs(10), gone).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_pending_dial_does_not_replace_the_connection_of_a_returning_device() {
+    let world = World::new();
+    let (laptop, mut phone) = laptop_and_phone(&world).await;
+    laptop.meets("phone").await;
+    phone.stop().await;
+    phone.cable.cut();
+    let dropped = phone.cable.counts().dropped_datagrams;
+    let dialling = || async {
+        let counts = phone.cable.counts();
+        if counts.dropped_datagrams > dropped { Ok(()) } else { Err(format!("{counts:?}")) }
+    };
+    until("the laptop dials", PATIENCE, dialling).await;
+    phone.start().await;
+    laptop.meets("phone").await;
+    let before = phone.cable.counts().down_bytes;
+    phone.cable.mend();
+    // A pending handshake would be retransmitted in this time, and get at least a full datagram.
+    tokio::time::sleep(Duration::from_secs(3)).await;
+    assert!(phone.cable.counts().down_bytes - before < 1_200, "{:?}", phone.cable.counts());
+}

@@ -193,6 +193,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                 }
             }
             Some(ended) = sessions.next() => note_closed(&identity, &mut pauses, ended).await,
+            () = identity.connected.notified() => cancel_connected(&identity, &mut dialled),
             () = identity.wake.notified() => {
                 // Who was seen somewhere else is not waited for where it was.
                 dialled.retain(|device, one| one.is_current(&identity, device));
@@ -202,6 +203,13 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
             }
         }
     }
+}
+
+/// Cancels the dials to devices that have connected meanwhile. A late handshake would replace that
+/// connection, and the data in flight would be sent again.
+fn cancel_connected(identity: &Identity, dialled: &mut BTreeMap<DeviceId, Dialled>) {
+    let is_connected = |device: &DeviceId| identity.link(device).is_some_and(|it| !it.is_stalled());
+    dialled.extract_if(.., |device, _| is_connected(device)).for_each(|(_, it)| it.dial.abort());
 }
 
 /// Shortens the pause after a session that closed normally and made progress.

@@ -165,6 +165,7 @@ pub fn register(identity: &Identity, device: DeviceId, line: Connection) -> u64 
     if let Some((_, old)) = replaced {
         old.close(0, "replaced by a newer connection");
     }
+    identity.connected.notify_one();
     connection
 }
 
