@@ -3,11 +3,15 @@
 use crate::documents;
 use crate::measure::size;
 use crate::table::Table;
-use crate::world::{Node, random, until};
+use crate::world::{LOOK_PAUSE, Node, random, until};
 use crate::{Outcome, Run};
 use rhizome_block::Block;
 use rhizome_identity::DeviceKind;
+use rhizome_net::Link;
 use rhizome_replica::PinSet;
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::pin::pin;
 use std::time::Duration;
 
 /// Documents per event: about 60 kB.
@@ -73,18 +77,16 @@ async fn measure(run: &Run, payload: Payload, peers: usize) -> Outcome<(usize, u
         receive(relay).await?;
     }
     let returned = Node::open(dirs[peers].path()).await?;
-    until("all peers are connected", async || Ok(returned.links() == peers)).await?;
-    receive(&returned).await?;
-    let mut downloaded = 0;
-    while received_bytes(&returned)? > downloaded + QUIET_BYTES_MAX {
-        downloaded = received_bytes(&returned)?;
-        tokio::time::sleep(QUIET).await;
-    }
+    let synced = async {
+        until("all peers are connected", async || Ok(returned.links() == peers)).await?;
+        receive(&returned).await
+    };
+    let downloaded = received_during(&returned, synced).await?;
     for node in others.into_iter().chain([returned, author]) {
         node.pod.stop().await;
     }
     if downloaded < written as u64 {
-        return Err("a connection was replaced during the download; run again".into());
+        return Err(format!("counted only {downloaded} of {written} bytes").into());
     }
     Ok((written, downloaded))
 }
@@ -112,8 +114,27 @@ async fn write(author: &Node, payload: Payload) -> Outcome<usize> {
     Ok(bytes)
 }
 
-fn received_bytes(node: &Node) -> Outcome<u64> {
-    let identity = node.pod.current()?;
-    let links = identity.links();
-    Ok(links.values().filter_map(|(_, it)| it.link()).map(rhizome_net::Link::received_bytes).sum())
+/// Counts the bytes on every connection, including replaced ones, until `work` and traffic end.
+async fn received_during(node: &Node, work: impl Future<Output = Outcome<()>>) -> Outcome<u64> {
+    let (identity, seen) = (node.pod.current()?, RefCell::new(BTreeMap::new()));
+    let count = || {
+        let (mut seen, links) = (seen.borrow_mut(), identity.links());
+        seen.extend(links.values().filter_map(|(number, it)| Some((*number, it.link()?.clone()))));
+        seen.values().map(Link::received_bytes).sum::<u64>()
+    };
+    let mut settled = pin!(async {
+        work.await?;
+        let mut bytes = 0;
+        while count() > bytes + QUIET_BYTES_MAX {
+            bytes = count();
+            tokio::time::sleep(QUIET).await;
+        }
+        Ok(count())
+    });
+    loop {
+        count();
+        if let Ok(bytes) = tokio::time::timeout(LOOK_PAUSE, &mut settled).await {
+            return bytes;
+        }
+    }
 }
