@@ -116,6 +116,12 @@ pub(crate) fn is_connected(identity: &Identity, host: &str) -> bool {
     host.parse().ok().and_then(|id| identity.link(&id)).is_some_and(|it| it.ended().is_none())
 }
 
+/// A connection outlasts a lost network by a minute, but stalls within seconds.
+pub(crate) fn is_responding(identity: &Identity, host: &str) -> bool {
+    let link = host.parse().ok().and_then(|id| identity.link(&id));
+    link.is_some_and(|it| it.ended().is_none() && !it.is_stalled())
+}
+
 /// Hints are chosen here, because a host must not suggest commands to the user.
 fn into_result(response: Response) -> Result<Response, ApiError> {
     let Response::Refused { problem, message } = response else { return Ok(response) };

@@ -1,6 +1,6 @@
 //! The everyday methods. Each change is saved in the pod first, and then synced if possible.
 
-use crate::client::{Client, is_connected, unexpected};
+use crate::client::{Client, is_responding, unexpected};
 use crate::document::Document;
 use crate::import::list::is_domain;
 use crate::keyring::Link;
@@ -22,11 +22,12 @@ use rhizome_node::{Caller, Identity};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::Sender;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 /// How long a command that also works offline waits for a connection, and then for the host.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 
 pub(crate) async fn status(caller: &Caller) -> Result<SocialAccount, ApiError> {
     let identity = &caller.person()?;
@@ -209,7 +210,7 @@ async fn publish(
     Ok(SocialSaved { path, url, pending })
 }
 
-/// Runs `work`, and gives up soon if there is no connection.
+/// Runs `work`, and gives up soon if the connection is missing or has stalled.
 async fn if_online(
     identity: &Identity,
     link: &Link,
@@ -217,8 +218,9 @@ async fn if_online(
 ) -> Result<SocialAccount, String> {
     let mut work = Box::pin(work);
     let mut result = timeout(CONNECT_TIMEOUT, &mut work).await;
-    if result.is_err() && is_connected(identity, &link.host) {
-        result = timeout(SYNC_TIMEOUT, work).await;
+    let deadline = Instant::now() + SYNC_TIMEOUT;
+    while result.is_err() && is_responding(identity, &link.host) && Instant::now() < deadline {
+        result = timeout(CHECK_INTERVAL, &mut work).await;
     }
     let result = result.map_err(|_| "the cloud peer is not responding".to_owned())?;
     result.map_err(|error| error.message)
