@@ -24,7 +24,7 @@ export const CHAPTERS = [
   [workOffline, usePhoneOffline, reconnect, ...CHECKS],
   [loseLaptop, replaceLaptop, everyoneWorks('replaced'), ...CHECKS],
   [moveProvider, followMove, everyoneWorks('moved'), ...CHECKS],
-  [loseHost, replaceHost, recoverSpace, republish, ...CHECKS],
+  [loseHost, replaceHost, recoverSpace, republish, reconnectDesktop, ...CHECKS],
   [loseEverything, restoreFromPin, findProvider, recoverSpace, republish, followAgain, relinkPhone],
   [everyoneWorks('restored'), ...CHECKS],
 ];
@@ -220,6 +220,13 @@ async function republish({ laptop, words }) {
   await publishSite(laptop);
   await run(laptop, 'space handle ana');
   await run(laptop, 'social restore', ...words.Ana);
+}
+
+/** The desktop reached the other devices only through the lost host. */
+async function reconnectDesktop(story) {
+  await eventually('status names the remedy', async () =>
+    assert.match((await run(story.desktop, 'status')).state.action, /peer add NEW_ADDRESS/));
+  await run(story.desktop, 'peer add', address(story));
 }
 
 // pins.md, backup.md

@@ -156,6 +156,10 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
             );
         }
         false if is_unlocated_host(facts, voter) => wants_address(&name),
+        // A lost host cannot report that another device has replaced it.
+        false if is_host(facts, voter) => {
+            format!("{test}; if it was replaced: rhizome peer add NEW_ADDRESS")
+        }
         false => test,
     };
     match facts.lacks_quorum() {
@@ -193,10 +197,13 @@ pub fn wants_catching_up(facts: &Facts, ahead: &Member) -> String {
     }
 }
 
+fn is_host(facts: &Facts, device: &DeviceId) -> bool {
+    facts.members.get(device).is_some_and(|one| one.kind == DeviceKind::CloudPeer)
+}
+
 /// Whether it is a cloud peer of which no address is known: another one let this device in.
 fn is_unlocated_host(facts: &Facts, device: &DeviceId) -> bool {
-    let is_host = facts.members.get(device).is_some_and(|one| one.kind == DeviceKind::CloudPeer);
-    is_host && facts.missed(device) == Some(&Missed::nowhere())
+    is_host(facts, device) && facts.missed(device) == Some(&Missed::nowhere())
 }
 
 fn is_away(facts: &Facts, member: &Member) -> bool {
