@@ -17,6 +17,7 @@ use ruzstd::decoding::FrameDecoder;
 use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 use sha2::Sha256;
 use std::fmt;
+use std::ops::Range;
 use zeroize::Zeroizing;
 
 /// Version of the frame.
@@ -34,10 +35,14 @@ const HEAD_BYTES: usize = 10;
 /// Below this, a Zstandard frame costs more than it saves.
 const COMPRESSED_BYTES_MIN: usize = 64;
 
-/// Of a large plaintext, so many bytes of each so many are tried first: most large files are
-/// compressed already, and finding that out is most of what importing them takes.
-const SAMPLE_BYTES: usize = 2 << 10;
+/// Most large files are compressed already, so a sample of each such range is tried first.
 const SAMPLED_BYTES: usize = 32 << 10;
+const SAMPLE_BYTES: usize = 512;
+const EAGER_SAMPLE_BYTES: usize = 2 << 10;
+
+/// The sample must shrink by this fraction. A JPEG shrinks by up to 5 %, and compressing it takes
+/// several times as long as encrypting and hashing it.
+const SAVING_DIVISOR: usize = 16;
 
 /// Largest window a Zstandard frame may ask memory for: that of the largest block.
 const WINDOW_BYTES_MAX: u64 = BLOCK_BYTES_READ_MAX as u64;
@@ -49,6 +54,9 @@ const _: () = assert!(
     padded(HEAD_BYTES + BLOCK_PLAIN_BYTES_MAX) + TAG_BYTES <= BLOCK_BYTES_MAX,
     "a full chunk fits a sealed block"
 );
+
+/// [`seal_block`] or a variant of it. A repair must use the one that created the lost block.
+pub type SealBlock = fn(&EpochSecret, &[u8]) -> SealedBlock;
 
 /// A sealed block with the key that opens it.
 #[derive(Clone, Eq, PartialEq)]
@@ -89,7 +97,23 @@ pub const fn sealed_block_bytes(contents_bytes: usize) -> usize {
 /// If the plaintext exceeds [`BLOCK_PLAIN_BYTES_MAX`].
 #[must_use]
 pub fn seal_block(secret: &EpochSecret, plaintext: &[u8]) -> SealedBlock {
-    match compress(plaintext) {
+    seal_sampled(secret, plaintext, shrinks_enough)
+}
+
+/// Encrypts a block as earlier releases did, which compressed it for any saving. Repairs need this
+/// to recreate their blocks.
+///
+/// # Panics
+///
+/// As [`seal_block`].
+#[must_use]
+pub fn seal_block_eager(secret: &EpochSecret, plaintext: &[u8]) -> SealedBlock {
+    seal_sampled(secret, plaintext, shrinks_at_all)
+}
+
+fn seal_sampled(secret: &EpochSecret, plaintext: &[u8], shrinks: fn(&[u8]) -> bool) -> SealedBlock {
+    let is_promising = plaintext.len() < 2 * SAMPLED_BYTES || shrinks(plaintext);
+    match is_promising.then(|| compress(plaintext)).flatten() {
         Some(compressed) => seal_frame(secret, plaintext, ZSTANDARD, &compressed),
         None => seal_block_uncompressed(secret, plaintext),
     }
@@ -236,7 +260,7 @@ fn read_frame(mut frame: Vec<u8>, bytes_max: usize) -> Result<Vec<u8>, OpenBlock
 
 /// The Zstandard frame of `plaintext`, if that is shorter once padded.
 fn compress(plaintext: &[u8]) -> Option<Vec<u8>> {
-    if plaintext.len() < COMPRESSED_BYTES_MIN || crate::UNSEALED || !may_shrink(plaintext) {
+    if plaintext.len() < COMPRESSED_BYTES_MIN || crate::UNSEALED {
         return None;
     }
     let compressed = compress_to_vec(plaintext, CompressionLevel::Fastest);
@@ -246,14 +270,22 @@ fn compress(plaintext: &[u8]) -> Option<Vec<u8>> {
     (helps && whole()).then_some(compressed)
 }
 
-/// Whether it is worth trying to compress all of `plaintext`.
-fn may_shrink(plaintext: &[u8]) -> bool {
-    if plaintext.len() < 2 * SAMPLED_BYTES {
-        return true;
-    }
-    let samples = plaintext.chunks_exact(SAMPLED_BYTES).map(|part| &part[..SAMPLE_BYTES]);
+/// Samples the end of each range, because a file's header is not typical of it.
+fn shrinks_enough(plaintext: &[u8]) -> bool {
+    let (before, after) = compress_sample(plaintext, SAMPLED_BYTES - SAMPLE_BYTES..SAMPLED_BYTES);
+    after <= before - before / SAVING_DIVISOR
+}
+
+fn shrinks_at_all(plaintext: &[u8]) -> bool {
+    let (before, after) = compress_sample(plaintext, 0..EAGER_SAMPLE_BYTES);
+    after < before
+}
+
+/// The size of a sample before and after compression. It has these bytes of each range.
+fn compress_sample(plaintext: &[u8], bytes: Range<usize>) -> (usize, usize) {
+    let samples = plaintext.chunks_exact(SAMPLED_BYTES).map(|part| &part[bytes.clone()]);
     let sample = samples.collect::<Vec<_>>().concat();
-    compress_to_vec(&sample[..], CompressionLevel::Fastest).len() < sample.len()
+    (sample.len(), compress_to_vec(&sample[..], CompressionLevel::Fastest).len())
 }
 
 /// The contents of one Zstandard frame, which must be exactly `plain_bytes` long.

@@ -17,8 +17,8 @@ mod secret;
 mod wrap;
 
 pub use block::{
-    BLOCK_PLAIN_BYTES_MAX, OpenBlockError, SealedBlock, decrypt_block, open_block, seal_block,
-    seal_block_uncompressed, sealed_block_bytes,
+    BLOCK_PLAIN_BYTES_MAX, OpenBlockError, SealBlock, SealedBlock, decrypt_block, open_block,
+    seal_block, seal_block_eager, seal_block_uncompressed, sealed_block_bytes,
 };
 pub use derive::{boundary_key, keyed_hash, log_tag, state_root_key};
 pub use envelope::{

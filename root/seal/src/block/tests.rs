@@ -42,9 +42,19 @@ fn frame(head: [u8; 2], plain: u32, contents: u32, rest: &[u8], size: usize) -> 
 #[test]
 fn a_large_plaintext_is_compressed_unless_a_sample_of_it_does_not_shrink() {
     let (noise, sparse) = (bytes_of(256 << 10, 1), bytes_of(64 << 10, 20));
-    assert!(!may_shrink(&noise));
+    assert!(!shrinks_enough(&noise) && !shrinks_at_all(&noise));
     let mixed = [&noise[..], &sparse].concat();
     assert_eq!(seal_block(&secret(), &mixed).bytes.len() < mixed.len(), !crate::UNSEALED);
+}
+
+#[test]
+fn only_the_eager_rule_compresses_for_a_small_saving() {
+    let mut photo = bytes_of(200 << 10, 1);
+    photo.chunks_mut(32 << 10).for_each(|range| range[..1536].fill(0));
+    let (block, eager) = (seal_block(&secret(), &photo), seal_block_eager(&secret(), &photo));
+    assert_eq!(block, seal_block_uncompressed(&secret(), &photo));
+    assert_eq!(eager.bytes.len() < block.bytes.len(), !crate::UNSEALED);
+    assert!(open(&eager).unwrap() == photo);
 }
 
 proptest! {

@@ -13,7 +13,7 @@ use rhizome_node::Identity;
 use rhizome_node::file_cache::{corrupt_on_peers, offer_repairs};
 use rhizome_node::identity::pins::kept_of;
 use rhizome_replica::PinSet;
-use rhizome_seal::{EpochSecret, SealedBlock, seal_block, seal_block_uncompressed};
+use rhizome_seal::{EpochSecret, SealBlock, seal_block, seal_block_eager, seal_block_uncompressed};
 use sha2::{Digest as _, Sha256};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -27,10 +27,8 @@ const STEP_BYTES_MAX: u64 = 12 << 20;
 /// The space that recovery leaves free on the pod's disk.
 const RESERVE_BYTES: u64 = 64 << 20;
 
-/// Folders compress their files, and `files.put` does not.
-const CIPHERS: [Cipher; 2] = [seal_block, seal_block_uncompressed];
-
-type Cipher = fn(&EpochSecret, &[u8]) -> SealedBlock;
+/// Folders compress their files, `files.put` does not, and a file may be an older attachment.
+const CIPHERS: [SealBlock; 3] = [seal_block, seal_block_uncompressed, seal_block_eager];
 
 /// The recovery of one folder. It blocks.
 pub(crate) struct Recovery {
@@ -126,7 +124,7 @@ impl Recovery {
     fn store(
         &self,
         file: &mut Candidate<'_>,
-        cipher: Cipher,
+        cipher: SealBlock,
         secret: &EpochSecret,
     ) -> Result<Option<Block>, ApiError> {
         let (runtime, handle) = (runtime::Handle::current(), &self.replica.handle);
@@ -155,7 +153,7 @@ impl Recovery {
 impl Candidate<'_> {
     /// Finds the cipher and the secret that give the version's blocks. The secret moves to the
     /// front, where the next file tries it first.
-    fn find_key(&mut self, secrets: &mut [EpochSecret]) -> Option<Cipher> {
+    fn find_key(&mut self, secrets: &mut [EpochSecret]) -> Option<SealBlock> {
         let mut hash = Sha256::new();
         let is_read = self.read(&mut |piece| hash.update(piece));
         if !is_read || Digest(hash.finalize().into()) != self.version.sha256 {
@@ -170,7 +168,7 @@ impl Candidate<'_> {
     /// Passes on the encrypted blocks, and returns whether they are those of the version.
     fn encrypt(
         &mut self,
-        cipher: Cipher,
+        cipher: SealBlock,
         secret: &EpochSecret,
         take: &mut dyn FnMut(Block),
     ) -> bool {

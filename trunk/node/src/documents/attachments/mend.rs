@@ -14,10 +14,14 @@ use rhizome_api::ApiError;
 use rhizome_api::file::{MendAnswer, MendRequest};
 use rhizome_block::{Cid, tree};
 use rhizome_replica::{PinPurpose, Replica, block_bytes, listed_file_sets};
-use rhizome_seal::{EpochSecret, seal_block};
+use rhizome_seal::{EpochSecret, SealBlock, seal_block, seal_block_eager};
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter::repeat;
 use std::sync::Arc;
 use tokio::runtime;
+
+/// The attachment may be from this release or an earlier one.
+const SEALS: [SealBlock; 2] = [seal_block, seal_block_eager];
 
 /// Hands out contents, as often as it is asked, and says whether that was all of them.
 pub type Contents<'a> = dyn Fn(&mut dyn FnMut(&[u8])) -> bool + 'a;
@@ -71,14 +75,14 @@ impl Mending {
     /// Keeps contents of so many bytes as every attachment that they were.
     pub fn offer(&mut self, bytes: u64, contents: &Contents<'_>) -> Result<(), ApiError> {
         let Some(missing) = self.missing.get_mut(&bytes) else { return Ok(()) };
-        for secret in &self.secrets {
+        for (seal, secret) in SEALS.into_iter().flat_map(|it| repeat(it).zip(&self.secrets)) {
             // What is kept stays on the disk, so it is tried first.
             let is_one = |link: Cid| missing.contains(&link);
-            if missing.is_empty() || !link_under(secret, contents).is_some_and(is_one) {
+            if missing.is_empty() || !link_under(seal, secret, contents).is_some_and(is_one) {
                 continue;
             }
             let identity = Arc::clone(&self.identity);
-            let sealer = Sealer::under(identity, self.runtime.clone(), secret.clone());
+            let sealer = Sealer::under(identity, self.runtime.clone(), secret.clone(), seal);
             let mut sealing = sealer.begin();
             if contents(&mut |piece| sealing.push(piece)) {
                 self.mended += u64::from(missing.remove(&sealing.finish("", None)?.link));
@@ -115,8 +119,52 @@ fn whole(identity: &Identity, runtime: &runtime::Handle) -> Result<BTreeSet<Cid>
 }
 
 /// The first block of contents that are sealed under a secret.
-fn link_under(secret: &EpochSecret, contents: &Contents<'_>) -> Option<Cid> {
+fn link_under(seal: SealBlock, secret: &EpochSecret, contents: &Contents<'_>) -> Option<Cid> {
     let mut builder = tree::Builder::default();
-    let seal = &mut |plain: &[u8]| seal_block(secret, plain).link();
+    let seal = &mut |plain: &[u8]| seal(secret, plain).link();
     contents(&mut |piece| builder.push(piece, seal)).then(|| builder.finish(seal).link.cid)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Node, PodOptions};
+    use rhizome_doc::{Batch, Mutation};
+    use rhizome_schema::{BlobRef, Fields};
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_photo_that_an_earlier_release_compressed_is_repaired() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = PodOptions { dir: dir.path().to_owned(), ..PodOptions::default() };
+        let node = Node::start(options, |_, _| ()).await.unwrap();
+        let identity = node.create_identity("ana", "laptop", rhizome_identity::DeviceKind::Laptop);
+        let identity = identity.unwrap();
+        let secret = identity.handle.look(|replica, _| replica.keys().newest_secret().cloned());
+        let secret = secret.await.unwrap().unwrap();
+        let noise = |n: u32| *Cid::of(rhizome_block::Codec::Raw, &n.to_le_bytes()).digest();
+        let mut photo = Vec::from_iter((0..6400).flat_map(noise));
+        photo.chunks_mut(32 << 10).for_each(|range| range[..1536].fill(0));
+        let lost = seal_block_eager(&secret, &photo);
+        assert_ne!(lost.cid, seal_block(&secret, &photo).cid);
+        let (bytes, media_type) = (photo.len() as u64, "image/jpeg".to_owned());
+        let blob =
+            BlobRef { link: lost.cid, key: lost.key, bytes, depth: 0, media_type, name: None };
+        let fields = Fields::from([("photo".to_owned(), blob.to_value())]);
+        let batch = Batch::new(vec![Mutation::set("notes/1".parse().unwrap(), fields)]);
+        identity.handle.write("app", None, batch.to_body().unwrap()).await.unwrap();
+
+        let answer = tokio::task::block_in_place(|| {
+            let runtime = runtime::Handle::current();
+            let mut mending = Mending::begin(Arc::clone(&identity), runtime).unwrap();
+            let contents = |take: &mut dyn FnMut(&[u8])| {
+                take(&photo);
+                true
+            };
+            mending.offer(bytes, &contents).unwrap();
+            mending.end()
+        });
+        assert_eq!((answer.mended, answer.missing), (1, 0));
+        assert!(identity.handle.block(lost.cid).await.unwrap() == Some(lost.bytes));
+        node.stop().await;
+    }
 }

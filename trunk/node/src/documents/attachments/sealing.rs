@@ -6,7 +6,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid, Link, tree};
 use rhizome_replica::{Command, Discard, Outcome, PinSet, block_location};
 use rhizome_schema::BlobRef;
-use rhizome_seal::{EpochSecret, seal_block};
+use rhizome_seal::{EpochSecret, SealBlock, seal_block};
 use std::sync::Arc;
 use tokio::runtime;
 
@@ -25,6 +25,7 @@ pub struct Sealer {
     identity: Arc<Identity>,
     runtime: runtime::Handle,
     secret: EpochSecret,
+    seal: SealBlock,
     leftovers: Option<Leftovers>,
     _import: Arc<()>,
 }
@@ -36,19 +37,21 @@ impl Sealer {
         let secret = runtime.block_on(look)?.ok_or_else(|| {
             ApiError::new(Problem::LOCKED, "cannot store attachments: this device has no keys")
         })?;
-        Ok(Self::under(identity, runtime, secret))
+        Ok(Self::under(identity, runtime, secret, seal_block))
     }
 
     pub(super) fn under(
         identity: Arc<Identity>,
         runtime: runtime::Handle,
         secret: EpochSecret,
+        seal: SealBlock,
     ) -> Self {
         Self {
             _import: identity.collector.import_guard(),
             identity,
             runtime,
             secret,
+            seal,
             leftovers: None,
         }
     }
@@ -96,8 +99,8 @@ struct Shelf {
 }
 
 impl Shelf {
-    fn seal(&mut self, secret: &EpochSecret, plain: &[u8]) -> Link {
-        let sealed = seal_block(secret, plain);
+    fn seal(&mut self, sealer: &Sealer, plain: &[u8]) -> Link {
+        let sealed = (sealer.seal)(&sealer.secret, plain);
         let link = sealed.link();
         self.bytes += sealed.bytes.len();
         self.cids.push(sealed.cid);
@@ -110,7 +113,7 @@ impl Sealing {
     /// Takes the next bytes. What goes wrong is told at the end.
     pub fn push(&mut self, piece: &[u8]) {
         let Self { builder, shelf, sealer, .. } = self;
-        builder.push(piece, &mut |plain| shelf.seal(&sealer.secret, plain));
+        builder.push(piece, &mut |plain| shelf.seal(sealer, plain));
         if self.shelf.bytes >= KEEP_BYTES {
             self.keep();
         }
@@ -150,7 +153,7 @@ impl Sealing {
     /// Ends the current file. The reference is valid once [`Self::pin`] has succeeded.
     pub fn end_file(&mut self, media_type: &str, name: Option<String>) -> BlobRef {
         let Self { builder, shelf, sealer, .. } = self;
-        let built = std::mem::take(builder).finish(&mut |plain| shelf.seal(&sealer.secret, plain));
+        let built = std::mem::take(builder).finish(&mut |plain| shelf.seal(sealer, plain));
         self.file_start = self.shelf.cids.len();
         let media_type = match media_type.len() <= TEXT_BYTES_MAX {
             true => media_type.to_owned(),
