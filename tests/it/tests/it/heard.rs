@@ -98,4 +98,5 @@ async fn a_pending_dial_does_not_replace_the_connection_of_a_returning_device() 
     // A pending handshake would be retransmitted in this time, and get at least a full datagram.
     tokio::time::sleep(Duration::from_secs(3)).await;
     assert!(phone.cable.counts().down_bytes - before < 1_200, "{:?}", phone.cable.counts());
+    laptop.meets("phone").await;
 }

@@ -168,8 +168,7 @@ fn open_over(
     }
     engine.rewind_to_end(&*index, || opened(&home, hosted, &*index, &journal))?;
     let whole = handover.map(|handover| journal.store().end() >= handover.whole);
-    // An index that is older than damage has lost the doubt that it raised, mended or not.
-    let doubts = had_damage && has_mark || may_lack_end(&report, has_mark, meta.begun, whole);
+    let doubts = may_have_lost(&report, had_damage, has_mark, meta.begun, whole);
     take_care(&mut engine, &*index, &home, &report, doubts)?;
     let reopen = start_writing(&mut engine, (&home, &meta), arrival, hosted);
     note_begun(&home, &meta, &*index)?;
@@ -327,6 +326,18 @@ fn open_index(
     let shelf = Shelf::new(&folder.index_path());
     let opened = shelf.open(failures)?;
     Ok((opened.index, Some(Renewal::new(shelf, opened.in_memory))))
+}
+
+/// Whether the journal may have lost writes. An index that is older than the damage does not record
+/// it, even if it was repaired.
+fn may_have_lost(
+    report: &Report,
+    had_damage: bool,
+    has_mark: bool,
+    is_begun: bool,
+    whole: Option<bool>,
+) -> bool {
+    had_damage && has_mark || may_lack_end(report, has_mark, is_begun, whole)
 }
 
 /// Whether the segments may lack what was written last: nothing vouches for their end. `whole` is

@@ -206,9 +206,10 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
 }
 
 /// Cancels the dials to devices that have connected meanwhile. A late handshake would replace that
-/// connection, and the data in flight would be sent again.
+/// connection, and the data in flight would be sent again. Replacing a tunnel is worth that.
 fn cancel_connected(identity: &Identity, dialled: &mut BTreeMap<DeviceId, Dialled>) {
-    let is_connected = |device: &DeviceId| identity.link(device).is_some_and(|it| !it.is_stalled());
+    let is_direct = |link: Link| *link.carrier() == Carrier::Udp && !link.is_stalled();
+    let is_connected = |device: &DeviceId| identity.link(device).is_some_and(is_direct);
     dialled.extract_if(.., |device, _| is_connected(device)).for_each(|(_, it)| it.dial.abort());
 }
 
