@@ -104,7 +104,8 @@ fn wants_presence(facts: &Facts, member: &Member) -> String {
     if is_unlocated_host(facts, &member.id) {
         return wants_address(&member.name);
     }
-    wants_room(facts, &member.id).unwrap_or_else(|| format!("bring \"{}\" online", member.name))
+    let bring = || or_replacement(facts, &member.id, format!("bring \"{}\" online", member.name));
+    wants_room(facts, &member.id).unwrap_or_else(bring)
 }
 
 fn wants_address(host: &str) -> String {
@@ -156,15 +157,20 @@ fn wants_vote(facts: &Facts, voter: &DeviceId) -> String {
             );
         }
         false if is_unlocated_host(facts, voter) => wants_address(&name),
-        // A lost host cannot report that another device has replaced it.
-        false if is_host(facts, voter) => {
-            format!("{test}; if it was replaced: rhizome peer add NEW_ADDRESS")
-        }
         false => test,
     };
-    match facts.lacks_quorum() {
+    let action = match facts.lacks_quorum() {
         true => format!("{reach}; if it is permanently lost: rhizome cluster reform"),
         false => reach,
+    };
+    or_replacement(facts, voter, action)
+}
+
+/// A lost host cannot report that another device has replaced it.
+fn or_replacement(facts: &Facts, device: &DeviceId, action: String) -> String {
+    match is_host(facts, device) && !is_unlocated_host(facts, device) {
+        true => format!("{action}; if you have replaced it: rhizome peer add NEW_ADDRESS"),
+        false => action,
     }
 }
 
