@@ -27,7 +27,7 @@ const STEP_BYTES_MAX: u64 = 12 << 20;
 /// The space that recovery leaves free on the pod's disk.
 const RESERVE_BYTES: u64 = 64 << 20;
 
-/// Folders compress their files, `files.put` does not, and a file may be an older attachment.
+/// Folders compress their files, `files.put` does not, and earlier releases did for any saving.
 const CIPHERS: [SealBlock; 3] = [seal_block, seal_block_uncompressed, seal_block_eager];
 
 /// The recovery of one folder. It blocks.
