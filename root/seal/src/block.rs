@@ -40,6 +40,9 @@ const SAMPLED_BYTES: usize = 32 << 10;
 const SAMPLE_BYTES: usize = 512;
 const EAGER_SAMPLE_BYTES: usize = 2 << 10;
 
+/// The compressor uses no entropy coding for a much smaller sample.
+const SAMPLE_TOTAL_BYTES_MIN: usize = 4 << 10;
+
 /// The sample must shrink by this fraction. A JPEG shrinks by up to 5 %, and compressing it takes
 /// several times as long as encrypting and hashing it.
 const SAVING_DIVISOR: usize = 16;
@@ -272,7 +275,8 @@ fn compress(plaintext: &[u8]) -> Option<Vec<u8>> {
 
 /// Samples the end of each range, because a file's header is not typical of it.
 fn shrinks_enough(plaintext: &[u8]) -> bool {
-    let (before, after) = compress_sample(plaintext, SAMPLED_BYTES - SAMPLE_BYTES..SAMPLED_BYTES);
+    let bytes = SAMPLE_BYTES.max(SAMPLE_TOTAL_BYTES_MIN / (plaintext.len() / SAMPLED_BYTES));
+    let (before, after) = compress_sample(plaintext, SAMPLED_BYTES - bytes..SAMPLED_BYTES);
     after <= before - before / SAVING_DIVISOR
 }
 

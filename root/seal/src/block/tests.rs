@@ -57,6 +57,14 @@ fn only_the_eager_rule_compresses_for_a_small_saving() {
     assert!(open(&eager).unwrap() == photo);
 }
 
+#[test]
+fn text_without_repeats_is_compressed_at_any_size() {
+    for kilobytes in [32, 35, 60, 300] {
+        let hex = data_encoding::HEXLOWER.encode(&bytes_of(kilobytes << 10, 1));
+        assert!(shrinks_enough(hex.as_bytes()), "{kilobytes}");
+    }
+}
+
 proptest! {
     #[test]
     fn what_is_sealed_opens(length in 0..5_000_usize, sparse in 1..40_usize) {
