@@ -9,6 +9,7 @@
 //! - `hello`: the handshake
 //! - `log_sources`: which peer sends which log, so that each event arrives once
 //! - `backlogs`: one source for a long backlog
+//! - `checkpoint_positions`: where order messages to a host end
 //! - `offers`: which pin sets a peer is offered, and when
 //! - `older_peers`: a flat manifest for a peer that cannot read trees
 //! - `outdated`: devices that cannot enforce write rules
@@ -17,6 +18,7 @@
 //! - `verified_run`: runs that the driver verified on another thread
 
 pub(crate) mod backlogs;
+mod checkpoint_positions;
 pub(crate) mod hello;
 pub(crate) mod log_sources;
 pub(crate) mod message;
@@ -32,6 +34,7 @@ use crate::equivocation::forked_order::request_order_from;
 use crate::logs::read::pack_order_of_one_set;
 use crate::order::{ENTRIES_MAX, Role};
 use crate::peers::backlogs::{Backlog, Standby};
+use crate::peers::checkpoint_positions::CheckpointPositions;
 use crate::peers::offers::Offers;
 use crate::peers::older_peers::Probe;
 use crate::peers::support::Support;
@@ -186,6 +189,7 @@ pub(crate) struct Peers {
     peers: BTreeMap<DeviceId, Peer>,
     /// Which optional formats the devices can read.
     support: Support,
+    checkpoint_positions: CheckpointPositions,
     /// The peer that last sent new events of each log.
     log_sources: BTreeMap<LogId, DeviceId>,
     /// The heads that disconnected devices last announced.
@@ -206,6 +210,7 @@ impl Peers {
             device,
             peers: BTreeMap::new(),
             support: Support::open(access)?,
+            checkpoint_positions: CheckpointPositions::default(),
             log_sources: BTreeMap::new(),
             last_heads: BTreeMap::new(),
             left_behind: BTreeMap::new(),
@@ -362,18 +367,22 @@ impl Peers {
     ) -> Result<()> {
         loop {
             let Some(peer) = self.peers.get(&device) else { return Ok(()) };
-            let from = peer.order_sent;
-            if from >= order.end().i || from - peer.order_at >= ENTRIES_UNDER_WAY_MAX {
+            let (from, under_way) = (peer.order_sent, peer.order_sent - peer.order_at);
+            if from >= order.end().i || under_way >= ENTRIES_UNDER_WAY_MAX {
                 return Ok(());
             }
-            let Some((entries, certificate)) = pack_order_of_one_set(members, io.access, from)?
-            else {
+            let checkpoint = match members.is_keyless(&device) {
+                true => self.checkpoint_positions.first_after(io.access, from)?,
+                false => None,
+            };
+            let packed = pack_order_of_one_set(members, io.access, from, checkpoint)?;
+            let Some((entries, certificate)) = packed else {
                 return send_base(keys, members, order, self, io, device);
             };
             let to = certificate.seen.i;
             // Each voter change ends a message, and thousands would overflow the send queue.
             let is_short = entries.len() < 4 && to < order.end().i;
-            if is_short && from - peer.order_at >= ENTRIES_UNDER_WAY_MAX / 4 {
+            if is_short && under_way >= ENTRIES_UNDER_WAY_MAX / 4 {
                 return Ok(());
             }
             if let Some(peer) = self.peers.get_mut(&device) {
@@ -382,6 +391,11 @@ impl Peers {
             members.send_lost(io.access, device, &entries, io.effects)?;
             io.send(device, Message::Order { entries, certificate });
         }
+    }
+
+    /// Notes the manifest of a set that was stored.
+    pub(crate) fn note_set(&mut self, manifest: &[u8]) {
+        self.checkpoint_positions.note(manifest);
     }
 
     /// Sends a peer the records it lacks.

@@ -104,7 +104,7 @@ pub(crate) fn order_after(
     if after >= order.end().i {
         return Ok(None);
     }
-    let Some((entries, certificate)) = pack_order_of_one_set(members, access, after)? else {
+    let Some((entries, certificate)) = pack_order_of_one_set(members, access, after, None)? else {
         return Ok(None);
     };
     let mut sent = Vec::new();

@@ -135,25 +135,28 @@ pub(crate) fn pack_order(
     access: &Access,
     from: u64,
 ) -> Result<Option<(Vec<ByteBuf>, Certificate)>> {
-    pack_order_until(access, from, |_| false)
+    pack_order_until(access, from, |_, _| false)
 }
 
 /// Like [`pack_order`], but ends at the first certificate that covers a change of voters. A peer on
-/// another control branch learns the new voters only by applying that change.
+/// another control branch learns the new voters only by applying that change. It also ends at the
+/// first certificate that covers index `stop`.
 pub(crate) fn pack_order_of_one_set(
     members: &Membership,
     access: &Access,
     from: u64,
+    stop: Option<u64>,
 ) -> Result<Option<(Vec<ByteBuf>, Certificate)>> {
-    pack_order_until(access, from, |record| {
-        members.control().record(record).is_some_and(changes_voters)
+    let is_change = |record| members.control().record(&record).is_some_and(changes_voters);
+    pack_order_until(access, from, |i, body| {
+        stop == Some(i) || matches!(body, EntryBody::Control { record } if is_change(*record))
     })
 }
 
 fn pack_order_until(
     access: &Access,
     from: u64,
-    is_last: impl Fn(&Cid) -> bool,
+    is_last: impl Fn(u64, &EntryBody) -> bool,
 ) -> Result<Option<(Vec<ByteBuf>, Certificate)>> {
     let within = last_certificate(access, from, from + ENTRIES_MAX as u64)?;
     let Some(mut certificate) = within else { return Ok(None) };
@@ -166,7 +169,7 @@ fn pack_order_until(
             return Ok(None);
         };
         entries.push(ByteBuf::from(bytes));
-        if matches!(&row.body, EntryBody::Control { record } if is_last(record)) {
+        if is_last(i, &row.body) {
             certificate = last_certificate(access, i - 1, i)?.unwrap_or(certificate);
         }
     }

@@ -126,6 +126,7 @@ impl Replica {
                 news.arrived.extend(transfers.note_arrived(&cid).then_some(cid));
             }
             Staged::Pin { manifest, bytes, ticket } => {
+                self.peers.note_set(&bytes);
                 access.index.put(rows::pin_key(&manifest), bytes);
                 crate::pins::cache::unlist(access, &manifest)?;
                 transfers.cancel_fetch(&manifest);

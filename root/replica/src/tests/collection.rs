@@ -8,7 +8,7 @@ use crate::{
     Release, RevokeReason, Survivors,
 };
 use rhizome_block::{Block, Cid, encode};
-use rhizome_identity::DeviceKind::Browser;
+use rhizome_identity::DeviceKind::{Browser, CloudPeer, Laptop};
 use rhizome_log::Overlay;
 use std::collections::BTreeMap;
 
@@ -133,6 +133,27 @@ fn a_pod_replaces_its_history_with_a_hosts_checkpoint_only_after_a_release() {
     world.step(phone, Input::PeerSaid(host, Message::Release { block }));
     world.step(phone, Input::PeerSaid(host, message));
     assert!(has_begun(&world, phone));
+}
+
+#[test]
+fn a_host_that_catches_up_past_a_checkpoint_gets_its_certificate() {
+    for restarts in [false, true] {
+        let mut world = World::new(Laptop);
+        let cloud = world.link(LAPTOP, CloudPeer);
+        world.connect(LAPTOP, cloud);
+        world.settle();
+        world.disconnect(LAPTOP, cloud);
+        let positions = [checkpoint(&mut world).seen, checkpoint(&mut world).seen];
+        world.write(LAPTOP, "notes", b"later");
+        world.settle();
+        if restarts {
+            world.reopen(LAPTOP, true);
+        }
+        world.connect(LAPTOP, cloud);
+        world.settle();
+        let certified = Vec::from_iter(world.certificates(cloud).into_iter().map(|it| it.seen));
+        assert!(positions.iter().all(|seen| certified.contains(seen)), "{certified:?}");
+    }
 }
 
 #[test]
