@@ -16,8 +16,9 @@ use rhizome_identity::DeviceKind;
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-/// Changes of documents, one event each, between a checkpoint and the next.
-const CHANGES: [u64; 4] = [100, 1_000, 10_000, 40_000];
+/// Changes of documents, one event each, between a checkpoint and the next. Fewer would fit into a
+/// segment's preallocated space, and the log would seem not to grow.
+const CHANGES: [u64; 3] = [1_000, 10_000, 40_000];
 
 /// A step between documents that are changed, which no number of documents here is divisible by:
 /// they lie all over the tree.
