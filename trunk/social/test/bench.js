@@ -34,7 +34,9 @@ async function repeat(count, work) {
 async function delivery() {
   const sam = await (await startSnac(scope, { num_threads: 32 })).addUser('sam');
   const mocks = await Promise.all(Array.from({ length: SIZE }, (_, index) => Mock.start(`m${index}`)));
-  for (const account of [ana, sam]) await repeat(SIZE, (index) => mocks[index].send(account, { type: 'Follow', object: account.actor }));
+  // All servers share one address, so the inbox's rate limit refuses some follows at first.
+  const follow = async (mock, account) => (await mock.send(account, { type: 'Follow', object: account.actor })) < 300;
+  for (const account of [ana, sam]) await repeat(SIZE, (index) => until('the inbox takes a follow', () => follow(mocks[index], account)));
   await until('all follows are accepted', () => mocks.every((it) => it.received.length >= 2));
   /** The milliseconds from the first arrival to the last, and from the request to the last. */
   const round = async (account, isDead = () => false) => {
