@@ -132,8 +132,7 @@ impl Replica {
                 transfers.cancel_fetch(&manifest);
                 releases.note_set(&manifest);
                 news.kept.push(manifest);
-                let outcome = Outcome::Pinned { manifest };
-                done.extend(ticket.map(|ticket| Effect::Done(ticket, outcome)));
+                done.extend(ticket.map(|it| Effect::Done(it, Outcome::Pinned { manifest })));
             }
             Staged::Release(block) => {
                 news.released |=
