@@ -15,7 +15,7 @@ use rhizome_cluster::{Ack, Certificate};
 use rhizome_identity::IdentityId;
 use rhizome_log::ChainPosition;
 use std::time::Duration;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 /// The node id of a voter of these tests.
 fn node(n: u8) -> NodeId {
@@ -107,7 +107,7 @@ impl Scene {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_term_out_of_reach_changes_nothing() {
     let scene = Scene::new().await;
     for term in [u64::MAX, 1 << 48, scene.ballot.term + (1 << 16) + 1] {
@@ -123,7 +123,7 @@ async fn a_term_out_of_reach_changes_nothing() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_voter_that_was_driven_to_a_far_term_is_followed_there() {
     let mut scene = Scene::new().await;
     scene.world.net.cut(scene.hostile);
@@ -143,7 +143,7 @@ async fn a_voter_that_was_driven_to_a_far_term_is_followed_there() {
     scene.world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_base_whose_answer_was_lost_is_confirmed_again() {
     let scene = Scene::new().await;
     let base =
@@ -154,7 +154,7 @@ async fn a_base_whose_answer_was_lost_is_confirmed_again() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_commit_index_without_a_certificate_commits_nothing() {
     let scene = Scene::new().await;
     let entry = scene.usurped_entry(Payload::Bodies(batch(&[666])));
@@ -173,7 +173,7 @@ async fn a_commit_index_without_a_certificate_commits_nothing() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn messages_of_other_groups_and_strangers_are_not_heard() {
     let scene = Scene::new().await;
     let heartbeat = envelope(Request::Append(scene.usurp(Vec::new())));
@@ -188,7 +188,7 @@ async fn messages_of_other_groups_and_strangers_are_not_heard() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn nobody_speaks_for_another_or_leads_unelected_by_a_vote_request() {
     let scene = Scene::new().await;
     let mut append = scene.usurp(Vec::new());
@@ -203,7 +203,7 @@ async fn nobody_speaks_for_another_or_leads_unelected_by_a_vote_request() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn certified_entries_are_never_cut_off_or_replaced() {
     let scene = Scene::new().await;
     for index in 0..=scene.last.index {
@@ -241,7 +241,7 @@ async fn certify_usurped(scene: &mut Scene) -> Payload {
     next
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_that_looks_for_where_the_logs_part_commits_nothing_behind_that() {
     let mut scene = Scene::new().await;
     let payload = certify_usurped(&mut scene).await;
@@ -261,18 +261,40 @@ async fn a_leader_that_looks_for_where_the_logs_part_commits_nothing_behind_that
     scene.world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_usurped_entry_that_was_certified_makes_way() {
     let mut scene = Scene::new().await;
     certify_usurped(&mut scene).await;
-    let victim = scene.victim;
-    // It must follow, not lead with that entry.
-    scene.world.voter(victim).order.set_may_lead(false);
+    // The victim must follow. `set_may_lead` is not enough: a voter that refuses a vote campaigns.
+    *scene.world.net.outside_elections.lock().unwrap() = Some(device(scene.victim));
+    scene.world.voter(scene.victim).order.set_may_lead(false);
     scene.world.net.heal();
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+/// The deposed leader has committed the original entry, so it rejects the forged equivalent.
+#[tokio::test(start_paused = true)]
+async fn a_victim_that_leads_with_a_usurped_entry_excludes_the_old_leader_until_it_restarts() {
+    let mut scene = Scene::new().await;
+    let (leader, hostile, victim) = (scene.leader, scene.hostile, scene.victim);
+    certify_usurped(&mut scene).await;
+    scene.world.net.heal();
+    scene.world.net.cut(leader);
+    scene.world.commit_on(1, &[hostile, victim]).await;
+
+    scene.world.net.heal();
+    let mut log = scene.world.voter(leader).log.clone();
+    let rejects = |log: &Log| log.refused.iter().any(|why| why.contains("would be replaced"));
+    timeout(PATIENCE, log.wait_for(rejects)).await.unwrap().unwrap();
+    scene.world.commit_on(1, &[hostile, victim]).await;
+    scene.world.check();
+
+    let stopped = scene.world.crash(leader).await;
+    scene.world.restart(stopped).await;
+    scene.goes_on().await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn another_order_behind_the_same_log_is_noticed() {
     let scene = Scene::new().await;
     let mut append = scene.usurp(vec![scene.usurped_entry(Payload::Blank)]);
@@ -282,7 +304,7 @@ async fn another_order_behind_the_same_log_is_noticed() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_membership_the_control_log_does_not_name_is_not_taken() {
     let scene = Scene::new().await;
     let alone: std::collections::BTreeSet<_> = [node(scene.hostile)].into();
@@ -294,7 +316,7 @@ async fn a_membership_the_control_log_does_not_name_is_not_taken() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn batches_out_of_bounds_and_entries_out_of_order_are_refused() {
     let scene = Scene::new().await;
     let many: Vec<u64> = (0..=BODIES_PER_ENTRY_MAX as u64).collect();
@@ -318,7 +340,7 @@ async fn batches_out_of_bounds_and_entries_out_of_order_are_refused() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_flood_of_vote_requests_is_cut_short() {
     let scene = Scene::new().await;
     let ballot = Ballot { term: scene.ballot.term, node: node(scene.hostile), granted: false };
@@ -331,7 +353,7 @@ async fn a_flood_of_vote_requests_is_cut_short() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_certificate_of_too_few_proves_nothing() {
     let scene = Scene::new().await;
     let seen = ChainPosition { i: scene.end.i + 1, c: [6; 32], ..scene.end };
@@ -342,7 +364,7 @@ async fn a_certificate_of_too_few_proves_nothing() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn two_certified_orders_raise_the_alarm() {
     let scene = Scene::new().await;
     let seen = ChainPosition { c: [6; 32], ..scene.end };
@@ -353,7 +375,7 @@ async fn two_certified_orders_raise_the_alarm() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn lies_in_answers_do_not_stop_a_leader() {
     let mut scene = Scene::new().await;
     let far = Ballot { term: u64::MAX, node: node(scene.hostile), granted: true };
@@ -382,7 +404,7 @@ async fn lies_in_answers_do_not_stop_a_leader() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_that_is_told_of_a_higher_ballot_of_its_own_makes_way() {
     let mut scene = Scene::new().await;
     let own = Ballot { term: scene.ballot.term + 1, node: node(scene.leader), granted: false };
@@ -399,7 +421,7 @@ async fn a_leader_that_is_told_of_a_higher_ballot_of_its_own_makes_way() {
     scene.world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn forged_acknowledgements_certify_nothing() {
     let mut scene = Scene::new().await;
     scene.world.net.cut(scene.victim);
@@ -418,7 +440,7 @@ async fn forged_acknowledgements_certify_nothing() {
     scene.goes_on().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn bytes_of_any_kind_never_panic_a_voter() {
     let scene = Scene::new().await;
     let entry = scene.usurped_entry(Payload::Bodies(batch(&[1, 2])));

@@ -38,6 +38,8 @@ pub(super) struct Net {
     pub(super) calls: AtomicU32,
     /// The voter whose program cannot read a proposal to rest.
     pub(super) older: Mutex<Option<DeviceId>>,
+    /// The voter whose vote requests, sent or received, are lost.
+    pub(super) outside_elections: Mutex<Option<DeviceId>>,
 }
 
 impl Net {
@@ -46,6 +48,12 @@ impl Net {
         let is_way = self.hub.lock().unwrap().is_none_or(|hub| hub == from || hub == to);
         let open = is_way && !cut.contains(&from) && !cut.contains(&to);
         open.then(|| self.voters.lock().unwrap().get(&to).cloned()).flatten()
+    }
+
+    fn loses(&self, ends: [DeviceId; 2], request: &[u8]) -> bool {
+        let is_vote = |envelope: RequestEnvelope| matches!(envelope.request, Request::Vote(_));
+        self.outside_elections.lock().unwrap().is_some_and(|voter| ends.contains(&voter))
+            && RequestEnvelope::read(request).is_ok_and(is_vote)
     }
 
     pub(super) fn cut(&self, n: u8) {
@@ -84,6 +92,9 @@ impl RaftTransport for Line {
     ) -> Result<Vec<u8>, TransportError> {
         let down = || TransportError { what: "cut".to_owned() };
         let order = self.net.route(self.from, to).ok_or_else(down)?;
+        if self.net.loses([self.from, to], &request) {
+            return Err(down());
+        }
         self.net.calls.fetch_add(1, Ordering::SeqCst);
         let delay = *self.net.delay.lock().unwrap();
         let is_rest = |envelope: RequestEnvelope| matches!(envelope.request, Request::Rest(_));
@@ -249,6 +260,25 @@ pub(super) struct Voter {
     pub(super) log: watch::Receiver<Log>,
 }
 
+impl Voter {
+    fn describe(&self) -> String {
+        let (log, state) = (self.log.borrow(), self.order.shared.state());
+        let tail = state.raft_log.iter().rev().take(8).map(|held| (held.entry.at, held.end.i));
+        format!(
+            "voter {} is {}: {:?}, certified {:?}, committed below {}, last entries {:?}, \
+             last refusal {:?}, failure {:?}",
+            self.number,
+            state.me,
+            state.ballot,
+            state.certified,
+            state.committed_below,
+            tail.collect::<Vec<_>>(),
+            log.refused.last(),
+            log.failed,
+        )
+    }
+}
+
 /// A group.
 pub(super) struct World {
     pub(super) net: Arc<Net>,
@@ -370,11 +400,16 @@ impl World {
         for n in on {
             let mut log = self.voter(*n).log.clone();
             while timeout(Duration::from_millis(600), log.wait_for(has)).await.is_err() {
-                assert!(Instant::now() < until, "voter {n} did not commit");
+                assert!(Instant::now() < until, "voter {n} did not commit\n{}", self.describe());
                 let leader = self.leader().await;
                 let _ = self.voter(leader).order.propose(bodies.clone()).await;
             }
         }
+    }
+
+    /// The state of every voter, for the message of a failed test.
+    fn describe(&self) -> String {
+        self.voters.values().map(Voter::describe).collect::<Vec<_>>().join("\n")
     }
 
     pub(super) async fn commit(&mut self, count: u64) {
