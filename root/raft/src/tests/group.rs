@@ -180,7 +180,7 @@ async fn a_founder_that_comes_late_founds_no_second_group() {
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn untrusted_voters_commit_only_with_a_trusted_one() {
     let mut world = World::of(&[1, 2, 3], &[3]).await;
     world.commit(3).await;
@@ -198,7 +198,7 @@ async fn untrusted_voters_commit_only_with_a_trusted_one() {
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_voter_acknowledges_nothing_whose_bytes_it_lacks_and_stays_a_follower() {
     let mut world = World::of(&[1, 2, 3], &[]).await;
     world.commit(1).await;
@@ -227,7 +227,7 @@ async fn a_voter_acknowledges_nothing_whose_bytes_it_lacks_and_stays_a_follower(
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_voter_that_was_away_for_long_starts_from_a_position_once_its_replica_is_there() {
     let mut world = World::of(&[1, 2, 3], &[]).await;
     world.commit(1).await;
@@ -236,6 +236,8 @@ async fn a_voter_that_was_away_for_long_starts_from_a_position_once_its_replica_
     world.net.cut(away);
     for _ in 0..1_700 {
         world.commit_on(1, &[leader]).await;
+        // The leader purges the entries that the absent voter lacks only as time passes.
+        tokio::time::sleep(Duration::from_millis(1)).await;
     }
     let status = world.voter(leader).order.metrics();
     assert!(status.held < 1_000 + 2 * 500, "the log in memory is bounded: {}", status.held);
@@ -252,7 +254,7 @@ async fn a_voter_that_was_away_for_long_starts_from_a_position_once_its_replica_
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_voter_whose_disk_was_put_back_to_an_older_copy_follows_again() {
     let mut world = World::of(&[1, 2, 3], &[]).await;
     world.commit(3).await;

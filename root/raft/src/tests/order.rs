@@ -63,7 +63,7 @@ async fn a_group_restarts_from_its_disks() {
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn who_leads_is_said_again_when_it_is_asked_for() {
     let set = voter_set(&[1, 2, 3], &[]);
     let mut world = World::empty(&set);
@@ -78,7 +78,7 @@ async fn who_leads_is_said_again_when_it_is_asked_for() {
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_hears_of_the_last_record_that_was_placed_before_it() {
     let mut world = World::of(&[1, 2, 3], &[]).await;
     world.commit(5).await;
@@ -111,7 +111,7 @@ async fn ask(world: &World, n: u8, term: u64) -> bool {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_vote_is_remembered_across_a_crash() {
     let set = voter_set(&[1, 2, 3], &[]);
     let mut world = World::empty(&set);
@@ -129,7 +129,7 @@ async fn a_vote_is_remembered_across_a_crash() {
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_voter_whose_disk_fails_stops_and_the_others_go_on() {
     let mut world = World::of(&[1, 2, 3], &[]).await;
     world.commit(2).await;
@@ -147,7 +147,7 @@ async fn a_voter_whose_disk_fails_stops_and_the_others_go_on() {
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_slow_disk_of_the_leader_holds_up_certificates_but_loses_nothing() {
     let mut world = World::of(&[1, 2, 3], &[]).await;
     world.commit(1).await;
@@ -171,7 +171,7 @@ async fn a_slow_disk_of_the_leader_holds_up_certificates_but_loses_nothing() {
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_witness_never_leads_and_never_founds() {
     let set = voter_set(&[1, 2, 3], &[]);
     let mut world = World::empty(&set);
@@ -194,7 +194,7 @@ async fn a_witness_never_leads_and_never_founds() {
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_voter_that_reaches_nobody_calls_no_elections() {
     let mut world = World::of(&[1, 2, 3], &[]).await;
     world.commit(1).await;
@@ -209,7 +209,7 @@ async fn a_voter_that_reaches_nobody_calls_no_elections() {
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_voter_that_misses_only_the_leader_rests_and_is_there_when_that_goes() {
     let mut world = World::of(&[1, 2, 3], &[1, 2, 3]).await;
     world.commit(1).await;
@@ -233,7 +233,7 @@ async fn a_voter_that_misses_only_the_leader_rests_and_is_there_when_that_goes()
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn voters_commit_over_lines_that_take_several_heartbeats() {
     let mut world = World::of(&[1, 2, 3], &[1, 2, 3]).await;
     world.commit(1).await;
@@ -251,7 +251,7 @@ async fn voters_commit_over_lines_that_take_several_heartbeats() {
     world.stop().await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_leader_that_reaches_one_of_four_others_makes_way_for_the_cloud_peer() {
     let mut world = World::of(&[1, 2, 3, 4, 5], &[1, 2, 3, 4]).await;
     world.voter(5).order.set_may_lead(false);

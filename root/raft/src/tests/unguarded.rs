@@ -236,7 +236,7 @@ async fn write(peers: &Peers, numbers: &[u64]) -> bool {
     false
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn one_forged_term_stops_an_unguarded_group_for_good() {
     let (peers, _, leader) = group().await;
     assert!(write(&peers, &[1]).await);
@@ -258,7 +258,7 @@ async fn one_forged_term_stops_an_unguarded_group_for_good() {
     assert_eq!(written, 0, "openraft recovered by itself: look again at what the guard is for");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn a_forged_commit_index_makes_an_unguarded_follower_apply_what_no_leader_committed() {
     let (peers, machines, leader) = group().await;
     assert!(write(&peers, &[1]).await);
