@@ -1,6 +1,6 @@
 //! How an endpoint behaves: timeouts and bounds, and the QUIC settings that follow from them.
 
-use crate::congestion::ShortQueues;
+use crate::congestion::{Closing, ShortQueues};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
@@ -88,10 +88,17 @@ pub(crate) const SOCKET_BUFFER_BYTES: usize = 4 << 20;
 
 impl NetConfig {
     /// The QUIC settings of a link that says `keep_alive`.
-    pub(crate) fn transport(&self, keep_alive: Option<Duration>) -> Arc<quinn::TransportConfig> {
+    pub(crate) fn transport(
+        &self,
+        keep_alive: Option<Duration>,
+        closing: &Closing,
+    ) -> Arc<quinn::TransportConfig> {
         let mut path_discovery = quinn::MtuDiscoveryConfig::default();
         path_discovery.upper_bound(self.datagram_bytes_max);
-        let controllers = ShortQueues { receive_window_bytes: self.link_window_bytes };
+        let controllers = ShortQueues {
+            receive_window_bytes: self.link_window_bytes,
+            endpoint_closing: closing.clone(),
+        };
         let mut transport = quinn::TransportConfig::default();
         transport
             .max_idle_timeout(quinn::IdleTimeout::try_from(self.idle_timeout).ok())
@@ -114,13 +121,14 @@ impl NetConfig {
     pub(crate) fn server(
         &self,
         crypto: quinn::crypto::rustls::QuicServerConfig,
+        closing: &Closing,
     ) -> quinn::ServerConfig {
         let mut tokens = quinn::ValidationTokenConfig::default();
         // A token for next time would let an observer tell that two links are one device.
         tokens.sent(0).log(Arc::new(quinn::NoneTokenLog));
         let mut server = quinn::ServerConfig::with_crypto(Arc::new(crypto));
         server
-            .transport_config(self.transport(self.keep_alive_incoming))
+            .transport_config(self.transport(self.keep_alive_incoming, closing))
             .validation_token_config(tokens)
             .max_incoming(self.handshakes_max as usize)
             .incoming_buffer_size(INCOMING_BUFFER_BYTES)

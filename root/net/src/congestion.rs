@@ -10,15 +10,40 @@ use quinn::congestion::{Controller, ControllerFactory, CubicConfig};
 use quinn_proto::RttEstimator;
 use std::any::Any;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// How long what is under way may take the line, besides twice its shortest round trip. Too low,
 /// and a radio that answers in bursts is not kept busy; too high, and elections fail.
 const QUEUED_MAX: Duration = Duration::from_millis(300);
 
+/// Lifts the congestion window of connections that are about to close. Clones share the state.
+///
+/// While stream data is pending, quinn holds `CONNECTION_CLOSE` back behind a full window, which a
+/// closed connection never drains. An idle peer would wait for its next keepalive or its timeout.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Closing(Arc<AtomicBool>);
+
+impl Closing {
+    /// The state of a connection's current path.
+    pub(crate) fn of(connection: &quinn::Connection) -> Self {
+        controller_of(connection).link_closing
+    }
+
+    /// Call this immediately before the close, after which only the close frame is sent.
+    pub(crate) fn begin(&self) {
+        self.0.store(true, Ordering::Release);
+    }
+
+    fn has_begun(&self) -> bool {
+        self.0.load(Ordering::Acquire)
+    }
+}
+
 /// Makes a [`ShortQueue`] for each link.
 pub(crate) struct ShortQueues {
     pub(crate) receive_window_bytes: u32,
+    pub(crate) endpoint_closing: Closing,
 }
 
 impl ControllerFactory for ShortQueues {
@@ -26,20 +51,34 @@ impl ControllerFactory for ShortQueues {
         let cubic = Arc::new(CubicConfig::default()).build(now, mtu);
         let carried = Carried { bytes: 0.0, at: now };
         let prober = Arc::new(Prober::new(self.receive_window_bytes));
-        Box::new(ShortQueue { cubic, carried, prober, in_flight_bytes: 0, mtu })
+        Box::new(ShortQueue {
+            cubic,
+            carried,
+            prober,
+            link_closing: Closing::default(),
+            endpoint_closing: self.endpoint_closing.clone(),
+            in_flight_bytes: 0,
+            mtu,
+        })
     }
 }
 
 /// The prober of a connection's current path.
 pub(crate) fn prober_of(connection: &quinn::Connection) -> Arc<Prober> {
-    let controller = connection.congestion_state().into_any().downcast::<ShortQueue>();
-    controller.expect("every connection uses this controller").prober
+    controller_of(connection).prober
+}
+
+fn controller_of(connection: &quinn::Connection) -> Box<ShortQueue> {
+    let controller = connection.congestion_state().into_any().downcast();
+    controller.expect("every connection uses this controller")
 }
 
 struct ShortQueue {
     cubic: Box<dyn Controller>,
     carried: Carried,
     prober: Arc<Prober>,
+    link_closing: Closing,
+    endpoint_closing: Closing,
     /// An upper bound, corrected by each acknowledgement.
     in_flight_bytes: u64,
     mtu: u16,
@@ -93,6 +132,9 @@ impl Controller for ShortQueue {
     }
 
     fn window(&self) -> u64 {
+        if self.link_closing.has_begun() || self.endpoint_closing.has_begun() {
+            return u64::MAX;
+        }
         let window = self.cubic.window().min(self.bound());
         // One packet for the probe, and one for an MTU probe, which `on_sent` does not report.
         let with_probe = self.in_flight_bytes + 2 * u64::from(self.mtu);
@@ -104,7 +146,13 @@ impl Controller for ShortQueue {
     }
 
     fn clone_box(&self) -> Box<dyn Controller> {
-        Box::new(Self { cubic: self.cubic.clone_box(), prober: Arc::clone(&self.prober), ..*self })
+        Box::new(Self {
+            cubic: self.cubic.clone_box(),
+            prober: Arc::clone(&self.prober),
+            link_closing: self.link_closing.clone(),
+            endpoint_closing: self.endpoint_closing.clone(),
+            ..*self
+        })
     }
 
     fn into_any(self: Box<Self>) -> Box<dyn Any> {

@@ -8,6 +8,7 @@ mod tunnels;
 use crate::address::ResolveError;
 use crate::admission::{Admission, Verdict};
 use crate::config::{NetConfig, SOCKET_BUFFER_BYTES};
+use crate::congestion::Closing;
 use crate::link::{Carrier, Link, LinkError};
 use crate::reset;
 use crate::tls::{Expect, KeyRing, Tls, device_in};
@@ -169,6 +170,7 @@ struct Inner {
     tls: Tls,
     config: NetConfig,
     dialling: Arc<quinn::TransportConfig>,
+    closing: Closing,
     arrivals: tokio::sync::Mutex<mpsc::Receiver<Incoming>>,
     gate: Arc<Gate>,
     local: SocketAddr,
@@ -187,7 +189,8 @@ impl Endpoint {
         let server = tls.server(ring).map_err(|source| BindError::Tls { source })?;
         let crypto = QuicServerConfig::try_from(server)
             .expect("the algorithms of ring contain the one that QUIC begins with");
-        let (listen, server) = (config.listen, config.server(crypto));
+        let closing = Closing::default();
+        let (listen, server) = (config.listen, config.server(crypto, &closing));
         let (quinn, local) = open_socket(&config, listen, Some(server.clone()))
             .map_err(|source| BindError::Socket { listen, source })?;
         let (arrived, arrivals) = mpsc::channel(ARRIVALS_MAX);
@@ -202,9 +205,10 @@ impl Endpoint {
         };
         tokio::spawn(intake.run());
         tracing::info!(%local, "listening");
-        let dialling = config.transport(config.keep_alive);
+        let dialling = config.transport(config.keep_alive, &closing);
         let (arrivals, ipv6) = (arrivals.into(), OnceLock::new());
-        let inner = Inner { quinn, ipv6, tunnels, tls, config, dialling, arrivals, gate, local };
+        let inner =
+            Inner { quinn, ipv6, tunnels, tls, config, dialling, closing, arrivals, gate, local };
         Ok(Self { inner: Arc::new(inner) })
     }
 
@@ -297,6 +301,7 @@ impl Endpoint {
 
 impl Inner {
     fn shut(&self) {
+        self.closing.begin();
         self.tunnels.closing.send_replace(true);
         self.sockets().for_each(|socket| socket.close(VarInt::from_u32(0), b"endpoint closed"));
     }

@@ -5,6 +5,7 @@
 
 mod splice;
 
+use crate::congestion::Closing;
 use crate::frame::{FrameError, FrameReceiver, FrameSender};
 use crate::meter::{Meter, Pacer, Usage};
 use crate::probe;
@@ -207,6 +208,7 @@ impl Link {
         // quinn would forget why it ended, which somebody may be about to ask.
         if self.ended().is_none() {
             self.inner.close_code.get_or_init(|| code);
+            Closing::of(&self.inner.connection).begin();
             self.inner.connection.close(VarInt::from_u32(code), reason.as_bytes());
         }
     }

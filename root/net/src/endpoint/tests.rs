@@ -443,6 +443,41 @@ async fn probes_pass_a_full_congestion_window_and_keep_the_link() {
     assert_eq!(dialled.close_code(), Some(2));
 }
 
+/// Closes the dialling side while its congestion window is full, and returns what the peer sees.
+async fn close_while_congested(close: impl AsyncFnOnce(&Pair)) -> LinkError {
+    let mut cable = None;
+    let laid = &mut cable;
+    let pair = pair_over(NetConfig::default(), async |to| {
+        let cable = Cable::lay("127.0.0.1:0".parse().unwrap(), to).await.unwrap();
+        laid.insert(cable).local_addr()
+    })
+    .await;
+    let cable = cable.unwrap();
+    let (mut send, _receive) = pair.dialled.open(1).await.unwrap();
+    // Complete the handshake first.
+    send.send(b"before").await.unwrap();
+    let _stream = pair.accepted.accept_stream().await.unwrap();
+    tokio::time::sleep(Duration::from_millis(100)).await;
+    cable.cut();
+    send.send(&vec![7; 200_000]).await.unwrap();
+    tokio::time::sleep(Duration::from_millis(300)).await;
+    cable.mend();
+    close(&pair).await;
+    pair.accepted.closed().await
+}
+
+#[tokio::test]
+async fn closing_a_link_passes_a_full_congestion_window() {
+    let end = close_while_congested(async |pair| pair.dialled.close(42, "restarting")).await;
+    assert!(matches!(end, LinkError::ClosedByPeer { code: 42, .. }), "{end:?}");
+}
+
+#[tokio::test]
+async fn closing_an_endpoint_passes_a_full_congestion_window() {
+    let end = close_while_congested(async |pair| pair.client.close().await).await;
+    assert!(matches!(end, LinkError::ClosedByPeer { code: 0, .. }), "{end:?}");
+}
+
 #[tokio::test]
 async fn a_link_survives_a_move_to_another_network() {
     let Pair { dialled, accepted, server: _server, client } = pair().await;
