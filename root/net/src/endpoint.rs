@@ -320,7 +320,8 @@ impl Inner {
             (IpAddr::V4(local), SocketAddr::V6(_)) if local.is_loopback() => Ipv6Addr::LOCALHOST,
             _ => return &self.quinn,
         };
-        if self.ipv6.get().is_none() {
+        // A socket opened after the close would stay open.
+        if self.ipv6.get().is_none() && !self.closing.has_begun() {
             match open_socket(&self.config, (local, 0).into(), None) {
                 Ok((opened, _)) => drop(self.ipv6.set(opened)),
                 Err(error) => tracing::debug!(%error, "IPv6 is unavailable"),

@@ -363,6 +363,15 @@ async fn closing_tells_the_peer_why() {
 }
 
 #[tokio::test]
+async fn a_closed_endpoint_dials_nobody() {
+    let client = bind(NetConfig::default());
+    client.close().await;
+    let address = (Ipv6Addr::LOCALHOST, client.local_addr().port()).into();
+    let dial = client.connect(address, NAME, CLIENT, Expect::Any).await;
+    assert!(matches!(dial, Err(ConnectError::Undialable { .. })), "{dial:?}");
+}
+
+#[tokio::test]
 async fn an_endpoint_nobody_holds_any_more_closes_its_links() {
     let Pair { dialled, accepted, server, client: _client } = pair().await;
     drop(server);
