@@ -278,6 +278,8 @@ async fn a_victim_that_leads_with_a_usurped_entry_excludes_the_old_leader_until_
     let mut scene = Scene::new().await;
     let (leader, hostile, victim) = (scene.leader, scene.hostile, scene.victim);
     certify_usurped(&mut scene).await;
+    let committed_below = scene.world.voter(hostile).order.shared.state().committed_below;
+    assert!(committed_below <= scene.last.index + 1, "only the leader knows of the commit");
     scene.world.net.heal();
     scene.world.net.cut(leader);
     scene.world.commit_on(1, &[hostile, victim]).await;
