@@ -10,8 +10,8 @@ import { gzipSync } from 'node:zlib';
 const JAVASCRIPT_KB_MAX = 49;
 const FIRESTORE_KB_MAX = 54;
 
-/** Catches unnoticed growth (docs/decision/browsers.md). rustup's prebuilt library adds about 40 kB. */
-const REPLICA_KB_MAX = 2090;
+/** By standard library. Catches unnoticed growth (docs/decision/browsers.md). */
+const REPLICA_KB_MAX = { sizeOptimized: 2050, prebuilt: 2145 };
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const kB = (bytes) => Math.ceil(bytes.length / 1_000);
@@ -33,6 +33,9 @@ function weigh(name, bytes, limit) {
 const replica = readFileSync(here('../wasm/rhizome_wasm_bg.wasm'));
 assert.ok(!replica.includes(join('registry', 'src')), 'the replica says where the sources of whoever built it lie');
 
-weigh('replica.wasm', replica, REPLICA_KB_MAX);
+// Only a build with the prebuilt library keeps the source locations of panics.
+const library = replica.includes('library/core/src/') ? 'prebuilt' : 'sizeOptimized';
+
+weigh('replica.wasm', replica, REPLICA_KB_MAX[library]);
 weigh('@rhizome/sdk', await bundled('../src/index.js'), JAVASCRIPT_KB_MAX);
 weigh('@rhizome/sdk/firestore', await bundled('../src/firestore/index.js'), FIRESTORE_KB_MAX);
