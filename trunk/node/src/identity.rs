@@ -105,8 +105,7 @@ pub struct Identity {
     pub is_replaced: AtomicBool,
     /// Wakes whoever dials.
     pub wake: Notify,
-    /// Tells the dialler that a connection was registered.
-    pub(crate) connected: Notify,
+    pub(crate) new_connections: crate::peers::greeting::NewConnections,
     /// The newest alarms that accuse nobody: what proves a lie is kept in the folder.
     pub alarms: Mutex<Vec<Alarm>>,
     /// When everything was last read and repaired; locked while that goes on.

@@ -38,6 +38,8 @@ mod settings;
 pub mod snapshot;
 pub mod storage;
 mod tasks;
+#[cfg(test)]
+mod test_pod;
 
 pub use caller::Caller;
 pub use features::{Features, IdentityHook, PeerStream, Protocol};

@@ -14,6 +14,7 @@
 //! - `former_hosts`: asking a removed one for its successor
 //! - `connection`: a connection, over QUIC or a WebSocket
 //! - `session`: reading and writing its frames
+//! - `greeting`: waiting for the hello of a new connection
 //! - `run_verifier`: verifying large runs before they reach the actor
 //! - `download_timer`: timing out the source of a download
 //! - `side_streams`: those that travel on streams of their own
@@ -31,6 +32,7 @@ pub mod dialer;
 mod download_timer;
 mod feature_streams;
 mod former_hosts;
+pub(crate) mod greeting;
 pub mod handshakes;
 pub mod hosts;
 pub mod identity_name;

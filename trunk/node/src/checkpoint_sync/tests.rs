@@ -1,35 +1,19 @@
 //! Checkpoint sync between two nodes in one process.
 
-use crate::{Identity, Node, PodOptions, snapshot};
+use crate::snapshot;
+use crate::test_pod::{Pod, TIMEOUT};
 use rhizome_doc::{Batch, Mutation};
-use rhizome_home::{Home, IdentityMeta, clock};
-use rhizome_identity::{Acceptance, DeviceKeys, DeviceKind, KeyFile};
+use rhizome_home::clock;
 use rhizome_log::Overlay;
-use rhizome_replica::{Command, Replica};
+use rhizome_replica::Replica;
 use rhizome_schema::{DocPath, Fields, Value};
 use std::ops::ControlFlow;
-use std::sync::Arc;
 use std::time::Duration;
-use tempfile::TempDir;
 
 const APP: &str = "app";
-const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Versions of one 100 kB document, enough for an offer.
 const VERSIONS: usize = 50;
-
-struct Pod {
-    node: Node,
-    identity: Arc<Identity>,
-    _dir: TempDir,
-}
-
-async fn start(dir: &TempDir, keep_history: bool) -> Node {
-    let options = PodOptions { dir: dir.path().to_owned(), keep_history, ..PodOptions::default() };
-    let node = Node::start(options, |_, _| ()).await.unwrap();
-    node.accept_peers();
-    node
-}
 
 fn path(text: &str) -> DocPath {
     text.parse().unwrap()
@@ -37,10 +21,7 @@ fn path(text: &str) -> DocPath {
 
 impl Pod {
     async fn with_history() -> Self {
-        let dir = tempfile::tempdir().unwrap();
-        let node = start(&dir, false).await;
-        let identity = node.create_identity("ana", "laptop", DeviceKind::Laptop).unwrap();
-        let pod = Self { node, identity, _dir: dir };
+        let pod = Self::laptop().await;
         for _ in 0..VERSIONS {
             pod.set("notes/long", Value::Bytes(clock::random::<100_000>().to_vec())).await;
         }
@@ -50,26 +31,6 @@ impl Pod {
     async fn set(&self, at: &str, value: Value) {
         let batch = Batch::new(vec![Mutation::set(path(at), Fields::from([("v".into(), value)]))]);
         self.identity.handle.write(APP, None, batch.to_body().unwrap()).await.unwrap();
-    }
-
-    /// Enrolls a device that knows only the genesis and this pod's address.
-    async fn link(&self, keep_history: bool) -> Self {
-        let (dir, keys) = (tempfile::tempdir().unwrap(), DeviceKeys::from_bytes(&clock::random()));
-        let genesis = self.identity.home.genesis().unwrap();
-        let acceptance = Acceptance::of(&keys, genesis.root(), DeviceKind::Phone);
-        let (signature, name) = (acceptance.sign(&keys.signing), "phone".to_owned());
-        self.identity.handle.command(Command::Admit { acceptance, signature, name }).await.unwrap();
-        let address = vec![self.node.listening().to_string()];
-        let addresses = [(self.identity.handle.device().to_string(), address)].into();
-        let meta = IdentityMeta { name: "ana".to_owned(), addresses, ..IdentityMeta::default() };
-        let keys = KeyFile { device: keys, kit: None };
-        Home::open(dir.path()).unwrap().create(&genesis, &keys, &meta).unwrap();
-        let node = start(&dir, keep_history).await;
-        let identity = node.selected().unwrap();
-        let end = self.identity.handle.look(|replica, _| replica.applied()).await.unwrap();
-        let synced = identity.handle.until(move |replica| replica.applied().i >= end.i);
-        tokio::time::timeout(TIMEOUT, synced).await.unwrap().unwrap();
-        Self { node, identity, _dir: dir }
     }
 
     async fn finishes_backfill(&self) {
@@ -96,11 +57,6 @@ impl Pod {
     async fn has_checkpoint(&self) -> bool {
         let look = self.identity.handle.look(Replica::checkpoints);
         !look.await.unwrap().unwrap().is_empty()
-    }
-
-    async fn stop(self) {
-        drop(self.identity);
-        self.node.stop().await;
     }
 }
 

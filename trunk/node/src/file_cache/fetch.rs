@@ -1,6 +1,7 @@
 //! Reads blocks from the store, or else from a peer.
 
 use super::trim_if_due;
+use crate::peers::greeting::until_greeted;
 use crate::{Identity, api_error};
 use rhizome_api::ApiError;
 use rhizome_block::{Cid, Codec};
@@ -16,7 +17,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 /// An identity that has just opened waits until this time for its first peer.
 const CONNECT_MS: u64 = 5_000;
 
-/// The second attempt follows a timeout, or an eviction that preceded the lease.
+/// The second attempt follows a timeout, a new connection, or an eviction before the lease.
 const ATTEMPTS: usize = 2;
 
 /// Returns the bytes of each block or known manifest, in order. `None` means that neither this
@@ -92,7 +93,10 @@ async fn request(identity: &Identity, cids: Vec<Cid>) -> Result<(), ApiError> {
     let handle = &identity.handle;
     let (stored, asked) = (handle.want(cids.clone()), cids);
     // The actor receives this after the request, which is polled first.
-    let answered = handle.until(move |replica| !asked.iter().any(|it| replica.is_requested(it)));
+    let answered = async {
+        until_greeted(identity).await?;
+        handle.until(move |replica| !asked.iter().any(|it| replica.is_requested(it))).await
+    };
     tokio::select! {
         biased;
         result = stored => result?,
@@ -100,4 +104,43 @@ async fn request(identity: &Identity, cids: Vec<Cid>) -> Result<(), ApiError> {
         () = identity.inflow.silent_for(TIMEOUT) => {}
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_pod::Pod;
+    use rhizome_block::Block;
+    use std::pin::pin;
+    use tokio::sync::oneshot;
+    use tokio::time::{sleep, timeout};
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn a_connected_peer_is_asked_once_its_hello_arrives() {
+        let (laptop, block) = (Pod::laptop().await, Block::raw(b"photo".to_vec()));
+        let dir = laptop.link(false).await.stop().await;
+        laptop.identity.handle.keep(vec![block.clone()]).await.unwrap();
+
+        // A busy actor sends no hello, while its endpoint still accepts connections.
+        let ((paused, is_paused), (resume, is_resumed)) = (oneshot::channel(), oneshot::channel());
+        let handle = laptop.identity.handle.clone();
+        let pause = move || paused.send(()).map(|()| block_in_place(|| is_resumed.blocking_recv()));
+        tokio::spawn(async move { handle.look(|_, _| pause()).await });
+        is_paused.await.unwrap();
+        let phone = Pod::open(dir, false).await;
+        while phone.identity.links().is_empty() {
+            sleep(Duration::from_millis(10)).await;
+        }
+
+        let fetched = {
+            let cids = [block.cid, Block::raw(b"nobody has this".to_vec()).cid];
+            let mut fetch = pin!(fetch_blocks(&phone.identity, &cids));
+            let early = timeout(Duration::from_millis(300), &mut fetch).await;
+            resume.send(()).unwrap();
+            assert!(early.is_err(), "gave up before the hello: {early:?}");
+            fetch.await.unwrap()
+        };
+        assert_eq!(fetched, [Some(block.bytes), None]);
+        tokio::join!(phone.stop(), laptop.stop());
+    }
 }

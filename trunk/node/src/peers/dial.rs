@@ -193,7 +193,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                 }
             }
             Some(ended) = sessions.next() => note_closed(&identity, &mut pauses, ended).await,
-            () = identity.connected.notified() => cancel_connected(&identity, &mut dialled),
+            () = identity.new_connections.registered() => cancel_connected(&identity, &mut dialled),
             () = identity.wake.notified() => {
                 // Who was seen somewhere else is not waited for where it was.
                 dialled.retain(|device, one| one.is_current(&identity, device));

@@ -160,12 +160,12 @@ pub fn register(identity: &Identity, device: DeviceId, line: Connection) -> u64 
         // Numbered under the lock, so that everybody takes the same one for the newer.
         let mut links = identity.links();
         let connection = CONNECTIONS.fetch_add(1, Ordering::Relaxed);
+        identity.new_connections.note();
         (connection, links.insert(device, (connection, line)))
     };
     if let Some((_, old)) = replaced {
         old.close(0, "replaced by a newer connection");
     }
-    identity.connected.notify_one();
     connection
 }
 
