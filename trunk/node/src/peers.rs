@@ -32,7 +32,7 @@ pub mod dialer;
 mod download_timer;
 mod feature_streams;
 mod former_hosts;
-pub(crate) mod greeting;
+pub mod greeting;
 pub mod handshakes;
 pub mod hosts;
 pub mod identity_name;

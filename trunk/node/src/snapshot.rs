@@ -27,6 +27,7 @@ use crate::identity::device;
 use crate::identity::facts::Facts;
 use crate::identity::handle::AskError;
 use crate::identity::pins::{blocks_of, manifest_bytes};
+use crate::peers::greeting::until_greeted;
 use rhizome_api::snapshot::{
     Audit, CreateAnswer, ListAnswer, Snapshot, VerifyAnswer, VerifyRequest,
 };
@@ -347,6 +348,7 @@ async fn audit(
     holders: &[String],
 ) -> Result<Vec<Audit>, ApiError> {
     let connected: Vec<DeviceId> = identity.links().keys().copied().collect();
+    until_greeted(identity).await?;
     let mut audits = Vec::new();
     for device in connected {
         let holder = device::describe(identity, device).await.name;

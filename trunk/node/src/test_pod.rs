@@ -11,7 +11,7 @@ use tempfile::TempDir;
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) struct Pod {
-    node: Node,
+    pub node: Node,
     pub identity: Arc<Identity>,
     dir: TempDir,
 }

@@ -60,7 +60,7 @@ impl Health {
             return Some(facts.replaced(voter).map_or(Fault::Unreachable, |_| Fault::CopyLost));
         }
         let is_syncing = facts.peers_that_lack().next().is_some()
-            || facts.status.peers.iter().any(|peer| !peer.greeted && peer.device == voter.id)
+            || facts.is_connected(&voter.id) && !facts.is_greeted(&voter.id)
             || facts.ahead().is_some();
         (self.is_overdue() && !is_syncing).then_some(Fault::Stalled)
     }

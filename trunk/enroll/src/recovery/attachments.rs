@@ -11,6 +11,7 @@ use rhizome_node::Node;
 use rhizome_node::documents::totals::Totals;
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::facts::Facts;
+use rhizome_node::peers::greeting::greeted_connections;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
@@ -73,11 +74,12 @@ pub(super) async fn await_attachments(
     let mut last = (None, Instant::now());
     loop {
         let missing = block_in_place(|| totals.missing(identity.handle.index()))?;
+        let connections = greeted_connections(identity).await?;
         let blocks = identity.handle.look(|replica, _| replica.blocks_awaited()).await?;
         if missing == 0 {
             return Ok(());
         }
-        let is_idle = blocks == 0 && !identity.links().is_empty();
+        let is_idle = blocks == 0 && connections.is_some_and(|ids| !ids.is_empty());
         if last.0 != Some((missing, blocks, is_idle)) {
             last = (Some((missing, blocks, is_idle)), Instant::now());
             let total = totals.attachments();

@@ -329,6 +329,13 @@ impl Facts {
         self.connected.contains_key(device)
     }
 
+    /// Whether a device is connected and has sent its hello, so that it can be sent requests.
+    #[must_use]
+    pub fn is_greeted(&self, device: &DeviceId) -> bool {
+        self.is_connected(device)
+            && self.status.peers.iter().any(|peer| peer.device == *device && peer.greeted)
+    }
+
     /// Why a device was not reached the last time, if it is not there.
     #[must_use]
     pub fn missed(&self, device: &DeviceId) -> Option<&Missed> {

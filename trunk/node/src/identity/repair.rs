@@ -7,6 +7,7 @@
 use crate::identity::Identity;
 use crate::identity::facts::{Facts, Member};
 use crate::identity::packs;
+use crate::peers::greeting::greeted_connections;
 use rhizome_api::log::{Damage, RepairEvent, VerifyAnswer};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, Codec, peek_kind};
@@ -334,25 +335,18 @@ async fn request_copies(
 ) -> Result<Vec<Option<Source>>, ApiError> {
     let mut from = vec![None; reading.lost.len()];
     for retries_left in (0..=RECONNECT_RETRIES).rev() {
-        let before = connections(identity).await?;
+        let before = greeted_connections(identity).await?;
         let open = Vec::from_iter((0..from.len()).filter(|at| from[*at].is_none()));
         let lost = open.iter().map(|at| reading.lost[*at].clone()).collect();
         let found = ask(identity, Repair { lost, gaps: reading.gaps_to_fill() }, events).await?;
         open.into_iter().zip(found).for_each(|(at, source)| from[at] = source);
-        let was_stable = before.is_some() && before == connections(identity).await?;
+        let was_stable = before.is_some() && before == greeted_connections(identity).await?;
         if retries_left == 0 || was_stable || !from.contains(&None) {
             break;
         }
         wait_for_others(identity, events).await?;
     }
     Ok(from)
-}
-
-/// The ids of the current connections, or `None` while a handshake is in progress.
-async fn connections(identity: &Identity) -> Result<Option<Vec<u64>>, ApiError> {
-    let ids = Vec::from_iter(identity.links().values().map(|(id, _)| *id));
-    let peers = identity.handle.look(|replica, _| replica.status().peers).await?;
-    Ok((peers.iter().filter(|peer| peer.greeted).count() == ids.len()).then_some(ids))
 }
 
 /// Has the replica get good copies; one who is asked and says nothing is not waited for.

@@ -160,7 +160,7 @@ pub fn register(identity: &Identity, device: DeviceId, line: Connection) -> u64 
         // Numbered under the lock, so that everybody takes the same one for the newer.
         let mut links = identity.links();
         let connection = CONNECTIONS.fetch_add(1, Ordering::Relaxed);
-        identity.new_connections.note();
+        identity.new_connections.note(device);
         (connection, links.insert(device, (connection, line)))
     };
     if let Some((_, old)) = replaced {

@@ -5,6 +5,7 @@ use rhizome_api::pod::{Backlog, BacklogAnswer};
 use rhizome_api::{ApiError, DeviceKind, Empty};
 use rhizome_node::documents::totals::Totals;
 use rhizome_node::identity::facts::Facts;
+use rhizome_node::peers::greeting::until_greeted;
 use rhizome_node::{Caller, Identity};
 use tokio::task::block_in_place;
 
@@ -26,6 +27,7 @@ pub async fn backlog(caller: &Caller, _: Empty) -> Result<BacklogAnswer, ApiErro
 
 /// Returns `None` if there is no device that this pod could dial.
 async fn of_replica(name: String, replica: &Identity) -> Result<Option<Backlog>, ApiError> {
+    until_greeted(replica).await?;
     let mut facts = Facts::of(replica).await?;
     if facts.removed.is_some() || facts.others().all(|it| it.kind == DeviceKind::Browser) {
         return Ok(None);

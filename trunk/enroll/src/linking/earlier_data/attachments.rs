@@ -38,7 +38,7 @@ pub async fn bring(earlier: &Identity, to: &Identity) -> Result<(), ApiError> {
 
 async fn offline_host(identity: &Identity) -> Result<Option<String>, ApiError> {
     let facts = Facts::of(identity).await?;
-    let host = facts.others().find(|it| !it.trusted && !facts.is_connected(&it.id));
+    let host = facts.others().find(|it| !it.trusted && !facts.is_greeted(&it.id));
     Ok(host.map(|it| it.name.clone()))
 }
 
