@@ -28,21 +28,37 @@ async fn lost_state_and_an_older_pod_delete_nothing() {
     desk.files.loses("deleted").await;
 
     // Without the agreed tree, an absent file is not a deletion and a stale one is updated.
-    laptop.go_offline().await;
+    laptop.upload().await;
+    laptop.folder(&["pause", FOLDER]);
+    laptop.stop().await;
     let older_pod = folder::files(&laptop.dir);
     fs::remove_dir_all(laptop.dir.join("folder-state")).unwrap();
     laptop.files.remove("missing");
     desk.files.write("edited", "newer");
     desk.upload().await;
     laptop.go_online().await;
+    laptop.folder(&["resume", FOLDER]);
     laptop.files.receives("missing", "missing").await;
     laptop.files.receives("edited", "newer").await;
 
     // The pod's folder goes back in time, and the directory does not.
     laptop.files.write("later", "later");
-    laptop.go_offline().await;
+    laptop.upload().await;
+    let known = laptop.versions().await;
+    laptop.stop().await;
     folder::put_back(&laptop, &older_pod);
     laptop.go_online().await;
+    // It is paused again. A scan before it has caught up would keep "edited" twice.
+    let has_caught_up = async || {
+        let versions = laptop.versions().await;
+        known
+            .keys()
+            .all(|id| versions.contains_key(id))
+            .then_some(())
+            .ok_or(format!("{versions:?}"))
+    };
+    until("the laptop has caught up", PATIENCE, has_caught_up).await;
+    laptop.folder(&["resume", FOLDER]);
     laptop.files.write("last", "last");
     desk.files.receives("last", "last").await;
     let tree = converge(&[&laptop.files, &desk.files]).await;
