@@ -239,6 +239,8 @@ async fn a_restore_from_a_host_that_was_put_back_is_told_of_and_mended_by_a_refo
     let (mut laptop, mut desktop, mut cloud) = household(&world).await;
     add_peer(&laptop, &cloud).await;
     laptop.ordered_by(&["cloud"]).await;
+    // Only a commit shows that the host, too, knows of the handover.
+    laptop.commit("notes/before", json!({})).await;
     let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
     cloud.stop().await;
     let backup = files(&cloud.dir);
