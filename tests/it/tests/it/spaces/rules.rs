@@ -1,6 +1,6 @@
 //! Write rules between pods, and across the switch with the latest release.
 
-use super::{admit, attempt, eventually, person, reads, refused, run, trip, write};
+use super::{admit, attempt, eventually, hears_from, person, reads, refused, run, trip, write};
 use crate::support::{Node, World, add_peer, skip};
 use rhizome_api::DeviceKind;
 use rhizome_sdk::{Allow, App, Code, Rhizome, Rule, Rules};
@@ -45,6 +45,7 @@ async fn rules_bind_an_offline_writer_and_outlast_a_rescue() {
     let (ana, mut ben, mut cloud) = trip(&world).await;
     admit(&ana, &ben);
     fails(&ben, &set_command(&world), "RZ-0102");
+    hears_from(&ana, &ben).await;
     ben.stop().await;
     run(&ana, &set_command(&world));
     run(&ana, &post(&ana, "a"));
