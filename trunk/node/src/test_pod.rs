@@ -11,7 +11,7 @@ use tempfile::TempDir;
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) struct Pod {
-    pub node: Node,
+    node: Node,
     pub identity: Arc<Identity>,
     dir: TempDir,
 }

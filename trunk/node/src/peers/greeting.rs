@@ -11,11 +11,14 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 use tokio::sync::Notify;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 
 /// Counted from the connection, not from each call: a new device sends no hello while it downloads
 /// a checkpoint, which may take minutes.
 const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Two devices that dial at once may close each other's connection, and reconnect within this time.
+const RECONNECT: Duration = Duration::from_secs(2);
 
 /// Tracks the registration of an identity's connections.
 #[derive(Default)]
@@ -49,8 +52,8 @@ impl NewConnections {
 ///
 /// Fails if the identity is closed.
 pub async fn until_greeted(identity: &Identity) -> Result<(), AskError> {
-    let links = identity.links().clone();
-    for (device, (_, connection)) in links {
+    let devices = Vec::from_iter(identity.links().keys().copied());
+    for device in devices {
         let Some(deadline) = identity.new_connections.deadline(&device) else { continue };
         let is_greeted = move |replica: &Replica| {
             !replica.control().state().is_live(&device)
@@ -58,11 +61,20 @@ pub async fn until_greeted(identity: &Identity) -> Result<(), AskError> {
         };
         tokio::select! {
             result = identity.handle.until(is_greeted) => result?,
-            () = connection.closed() => {}
+            () = until_gone(identity, device) => {}
             () = sleep_until(deadline) => {}
         }
     }
     Ok(())
+}
+
+/// Resolves once the device's connection has ended and no other has replaced it.
+async fn until_gone(identity: &Identity, device: DeviceId) {
+    let current = || identity.links().get(&device).map(|(_, connection)| connection.clone());
+    while let Some(connection) = current() {
+        connection.closed().await;
+        sleep(RECONNECT).await;
+    }
 }
 
 /// The ids of the current connections, or `None` while one of them lacks its hello.
@@ -83,6 +95,7 @@ mod tests {
     use crate::identity::facts::Facts;
     use crate::test_pod::{self, Pod};
     use rhizome_block::Block;
+    use rhizome_home::Home;
     use rhizome_home::blocking::block_in_place;
     use std::pin::pin;
     use tokio::sync::oneshot;
@@ -91,10 +104,9 @@ mod tests {
     /// Connects a phone to the laptop, which sends no hello until the sender is dropped. A busy
     /// actor behaves like this, while its endpoint still accepts connections.
     async fn connect_without_hello(laptop: &Pod) -> (Pod, oneshot::Sender<()>) {
-        let phone = laptop.link(false).await;
-        let (address, dir) = (phone.node.listening(), phone.stop().await);
-        // The phone must move to another port: if both dial, each may close the other's link.
-        let _occupied = std::net::UdpSocket::bind(address);
+        let dir = laptop.link(false).await.stop().await;
+        // On a new port the laptop cannot dial it, so there is exactly one connection.
+        Home::open(dir.path()).unwrap().set_port(0).unwrap();
         let ((paused, is_paused), (resume, is_resumed)) = (oneshot::channel(), oneshot::channel());
         let handle = laptop.identity.handle.clone();
         let pause = move || paused.send(()).map(|()| block_in_place(|| is_resumed.blocking_recv()));
@@ -103,7 +115,7 @@ mod tests {
         let phone = Pod::open(dir, false).await;
         let connected = async {
             while phone.identity.links().is_empty() {
-                tokio::time::sleep(Duration::from_millis(10)).await;
+                sleep(Duration::from_millis(10)).await;
             }
         };
         timeout(test_pod::TIMEOUT, connected).await.unwrap();
@@ -141,6 +153,22 @@ mod tests {
         drop(pause);
         until_greeted(&phone.identity).await.unwrap();
         assert_eq!(state().await, (true, true, Some(1)));
+        tokio::join!(phone.stop(), laptop.stop());
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_wait_outlasts_a_closed_connection() {
+        let laptop = Pod::laptop().await;
+        let (phone, pause) = connect_without_hello(&laptop).await;
+        {
+            let mut greeted = pin!(until_greeted(&phone.identity));
+            let short = Duration::from_millis(100);
+            timeout(short, &mut greeted).await.unwrap_err();
+            phone.identity.links().values().for_each(|(_, it)| it.close(0, "replaced"));
+            timeout(short, &mut greeted).await.unwrap_err();
+            drop(pause);
+            greeted.await.unwrap();
+        }
         tokio::join!(phone.stop(), laptop.stop());
     }
 
