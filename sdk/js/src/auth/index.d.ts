@@ -12,8 +12,26 @@ export interface UserInfo {
   readonly providerId: string;
 }
 
-/** `UserDetails` is optional here, so that an app can construct a `User` without it. */
-export interface User extends UserInfo, Partial<UserDetails> {
+/**
+ * Members that the SDK always sets and that an app's own objects, such as test doubles, may omit.
+ * Only `any` both accepts `undefined` and can be used without a check, as Firebase code does.
+ */
+// eslint-disable-next-line @typescript-eslint/no-explicit-any
+type Omittable<T> = { [K in keyof T]?: any };
+
+/**
+ * The same members with their exact types. They stay optional, so that a variable of this type
+ * accepts an `Omittable<T>`. TypeScript adds no `undefined` to a mapped type that mentions `void`.
+ * A primitive cannot be intersected with `void`, and stays `any`.
+ */
+type Provided<T> = {
+  [K in keyof Omittable<T>]: T[K] extends object ? T[K] | (T[K] & void) : Omittable<T>[K];
+};
+
+/** A user that the SDK returns. It is interchangeable with `User`, and has more exact types. */
+export interface FullUser extends Omit<User, keyof UserDetails>, Provided<UserDetails> {}
+
+export interface User extends UserInfo, Omittable<UserDetails> {
   readonly emailVerified: boolean;
   readonly isAnonymous: boolean;
   readonly providerData: UserInfo[];
@@ -32,9 +50,6 @@ interface UserDetails {
   getIdTokenResult(forceRefresh?: boolean): Promise<IdTokenResult>;
   delete(): Promise<void>;
 }
-
-/** A user that the SDK returns. */
-export type FullUser = User & UserDetails;
 
 export interface UserMetadata {
   readonly creationTime?: string;
@@ -102,9 +117,9 @@ interface AuthDetails {
 }
 
 /** The result of `getAuth`. */
-export type FullAuth = Auth<FullUser> & AuthDetails;
+export interface FullAuth extends Omit<Auth<FullUser>, keyof AuthDetails>, Provided<AuthDetails> {}
 
-export interface Auth<U = User> extends Partial<AuthDetails> {
+export interface Auth<U = User> extends Omittable<AuthDetails> {
   readonly app: FirebaseApp;
   readonly name: string;
   readonly currentUser: U | null;
