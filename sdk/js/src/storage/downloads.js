@@ -9,6 +9,8 @@ import { readFile } from './lookup.js';
 import { respond } from './response.js';
 import { URL_PREFIX, dataUrl, parseShortUrl, shortUrl } from './url.js';
 
+const FORMS = ['short', 'data', 'plain-data'];
+
 /** The `data:` URL of a larger file does not fit a document. */
 const INLINE_BYTES_MAX = 750 << 10;
 
@@ -54,12 +56,15 @@ export async function downloadUrl(ref) {
   const files = new Files(ref);
   const { size, generation } = await files.awaitMetadata();
   const form = instanceOf(ref.storage.app)._settings.downloadUrls ?? (await defaultForm(size));
-  if (form !== 'short' && form !== 'data') {
-    throw storageError('invalid-argument', "the downloadUrls setting must be 'short' or 'data'");
+  if (!FORMS.includes(form)) {
+    throw storageError('invalid-argument', `the downloadUrls setting must be one of ${FORMS.join(', ')}`);
   }
   const url = shortUrl(await files.address(), generation);
   // URL parsers remove the names `.` and `..`.
-  return form === 'short' && parseShortUrl(url) ? url : dataUrl(await files.read(), `${ref}`);
+  if (form === 'short' && parseShortUrl(url)) return url;
+  const plain = await dataUrl(await files.read(), `${ref}`);
+  // The final `#` turns any appended text into a fragment.
+  return form === 'plain-data' ? plain : `${plain}#`;
 }
 
 /** @param {number} size */

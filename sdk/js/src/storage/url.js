@@ -42,13 +42,10 @@ export function parseShortUrl(url) {
   }
 }
 
-/**
- * The final `#` turns any appended text into a fragment.
- * @param {Blob} blob @param {string} location the file's `gs://` URL
- */
+/** @param {Blob} blob @param {string} location the file's `gs://` URL */
 export async function dataUrl(blob, location) {
   const contents = base64(new Uint8Array(await blob.arrayBuffer()));
-  return `data:${mediaType(blob)};${new URLSearchParams({ ref: location })};base64,${contents}#`;
+  return `data:${mediaType(blob)};${new URLSearchParams({ ref: location })};base64,${contents}`;
 }
 
 /** @param {Blob} blob */
