@@ -13,6 +13,7 @@ import { fileURLToPath } from 'node:url';
 import * as firestore from '../src/firestore/index.js';
 import { Rhizome } from '../src/index.js';
 import { NativePod, ending, skip, until } from './native.js';
+import { TIMEOUT_MS } from './support/wait.js';
 
 const {
   collection,
@@ -140,7 +141,7 @@ test('waitForPendingWrites waits for what an earlier instance wrote, not for lat
   const watch = device._watchStatus.bind(device);
   device._watchStatus = (hear, keepsAlive) => watch((status) => hear({ ...status, settled: false }), keepsAlive);
   const written = firestore.waitForPendingWrites(db).then(() => 'confirmed');
-  assert.equal(await Promise.race([written, pause(10_000, 'waits', { ref: false })]), 'confirmed');
+  assert.equal(await Promise.race([written, pause(TIMEOUT_MS, 'waits', { ref: false })]), 'confirmed');
   const asked = { app: 'firestore/behind/(default)', path: 'notes/own', level: 'committed' };
   assert.deepEqual((await pod.ask('data.get', asked)).document.fields, { n: 1 });
 });
@@ -298,7 +299,7 @@ test('a listener without metadata hears of no commit, but knows of it in its nex
 
 test('what another device wrote has no pending writes, though it has no place yet', { skip }, async (t) => {
   const [{ pod, put, open }, host] = [await behind(t), await NativePod.empty(t, ['--host'])];
-  await pod.ask('peer.add', { address: (await host.ask('admin.invite.create', {})).url });
+  await pod.addHost(host);
   await until('the cloud peer decides', async () => {
     const { order } = await pod.ask('status', {});
     return order.committed_all && order.voters.length === 1 && order.voters[0] !== 'laptop';

@@ -113,7 +113,7 @@ test('a device that joined before there was a cloud peer learns of it', { skip }
 test('a device that reaches only the laptop asks the cloud peer through it', { skip }, async (t) => {
   const { pod, rhizome } = await linked(t);
   const host = await NativePod.empty(t, ['--host']);
-  await pod.ask('peer.add', { address: (await host.ask('admin.invite.create', {})).url });
+  await pod.addHost(host);
   await until('the cloud peer decides', async () => {
     const { order } = await pod.ask('status', {});
     return order.committed_all && order.voters[0] !== 'laptop';

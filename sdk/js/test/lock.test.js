@@ -7,10 +7,10 @@ import { copyFileSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as pause } from 'node:timers/promises';
 import { Worker } from 'node:worker_threads';
 import { lock } from '../src/disks/lock.js';
 import { Rhizome } from '../src/index.js';
+import { until, untilOk } from './support/wait.js';
 
 /** A number that no process has. */
 const NOBODY = 2 ** 30;
@@ -41,7 +41,7 @@ test('a process whose parent never asks how it ended holds nothing', { skip: pro
   });
   const [said] = await once(parent.stdout, 'data');
   const state = () => /^State:\t(.)/m.exec(readFileSync(`/proc/${Number(said)}/status`, 'utf8'))[1];
-  while (state() !== 'Z') await pause(10);
+  await until('the holder is a zombie', () => state() === 'Z');
   writeFileSync(join(folder, 'lock-1'), `${Number(said)} 1`);
   (await lock(folder))();
 });
@@ -83,8 +83,7 @@ test('containers that share a folder see each other, also where the way to it is
   first.child.kill('SIGKILL');
   await once(first.child, 'close');
   // Its number, 1, is that of a process that lives here.
-  let unlock;
-  for (let tries = 0; !unlock && tries < 100; tries += 1) unlock = await lock(folder).catch(() => pause(20));
+  const unlock = await untilOk('the lock is free', () => lock(folder));
   unlock();
   assert.deepEqual(readdirSync(folder), ['lock-2']);
 });

@@ -4,11 +4,14 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { freePort } from '../../../trunk/console/test/ports.js';
+import { ask, lines } from './support/api.js';
+import { settled } from './support/barrier.js';
+import { captureLog } from './support/logs.js';
+import { until } from './support/wait.js';
 
 /** Where cargo puts the program. */
 const TARGET = process.env.CARGO_TARGET_DIR ?? fileURLToPath(new URL('../../../target', import.meta.url));
@@ -28,9 +31,6 @@ export function ending(child) {
   child.once('exit', () => started.delete(child));
   return child;
 }
-
-/** Where apps find a pod again: one that other pods on this computer do not take while it is stopped. */
-const appPort = () => 20_000 + Math.floor(Math.random() * 10_000);
 
 export class NativePod {
   /** Starts a pod with an identity; the test's end ends it. */
@@ -53,7 +53,8 @@ export class NativePod {
       await pod.stop();
       await rm(pod.folder, { recursive: true, force: true });
     });
-    const apps = { version: 1, port: appPort(), apps: [] };
+    // A fixed port, so that apps find the pod again after a restart.
+    const apps = { version: 1, port: await freePort(), apps: [] };
     await writeFile(join(pod.folder, 'apps.json'), JSON.stringify(apps), { mode: 0o600 });
     await pod.run();
     return pod;
@@ -61,11 +62,13 @@ export class NativePod {
 
   async run() {
     const options = ['run', '--no-lan', '--dir', this.folder, ...this.options];
-    this.process = ending(spawn(program, options, { stdio: ['ignore', 'ignore', 'inherit'] }));
-    while (!(await this.ask('pod.ping', {}).catch(() => false))) {
+    this.process = ending(spawn(program, options, { stdio: ['ignore', 'ignore', 'pipe'] }));
+    captureLog(this.folder, this.process);
+    this.process.stderr.on('data', (text) => process.stderr.write(text));
+    await until('the pod responds', () => {
       if (this.process.exitCode !== null) throw new Error(`the pod ended with ${this.process.exitCode}`);
-      await pause(20);
-    }
+      return this.ask('pod.ping', {}).catch(() => false);
+    });
   }
 
   async stop() {
@@ -78,31 +81,17 @@ export class NativePod {
   /** Adds a cloud peer with a new invitation. */
   async addHost(host) {
     await this.ask('peer.add', { address: (await host.ask('admin.invite.create', {})).url });
+    await settled(this);
   }
 
   /** The data of an answer. */
-  async ask(method, body) {
-    const lines = [];
-    for await (const line of this.lines(method, body)) lines.push(line);
-    const { ok, data, error } = lines[0];
-    if (!ok) throw Object.assign(new Error(error.message), error);
-    return data;
+  ask(method, body) {
+    return ask(this.folder, method, body);
   }
 
   /** The lines of an answer that takes its time. */
-  async *lines(method, body) {
-    const socketPath = join(this.folder, 'run', 'rhizome.sock');
-    const headers = { 'content-type': 'application/json' };
-    const asked = request({ headers, method: 'POST', path: `/v1/${method}`, socketPath });
-    asked.end(JSON.stringify(body));
-    const [response] = await once(asked, 'response');
-    let text = '';
-    for await (const part of response.setEncoding('utf8')) {
-      const lines = (text + part).split('\n');
-      text = lines.pop();
-      for (const line of lines) yield JSON.parse(line);
-    }
-    if (text) yield JSON.parse(text);
+  lines(method, body) {
+    return lines(this.folder, method, body);
   }
 
   /** Lets in the app that asks, with what is allowed; resolves with what it asked for. */
@@ -134,13 +123,14 @@ export class NativePod {
   }
 
   /** Makes this pod a device of the identity of `other`. */
-  join(other, name) {
-    return other.link(async ({ code, showDigits }, at) => {
+  async join(other, name) {
+    await other.link(async ({ code, showDigits }, at) => {
       for await (const { digits, error } of this.lines('device.join', { code, name, kind: 'phone', at })) {
         if (error) throw new Error(error.message);
         if (digits) showDigits(digits);
       }
     });
+    await settled(this, other);
   }
 }
 
@@ -158,9 +148,4 @@ export async function say(what, page, allowed, origin = new URL(page).origin) {
   return response.json();
 }
 
-/** Asks until the answer is `true`. */
-export async function until(what, isSo) {
-  for (const since = Date.now(); !(await isSo()); await pause(20)) {
-    if (Date.now() - since > 20_000) throw new Error(`not within 20 s: ${what}`);
-  }
-}
+export { until };

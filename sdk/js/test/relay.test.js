@@ -18,7 +18,7 @@ const events = (stream) => async (kind) => {
 
 test('a newcomer that knows only the cloud peer', { skip }, async (t) => {
   const [host, laptop, desktop] = await Promise.all([NativePod.host(t), NativePod.start(t), NativePod.empty(t)]);
-  await laptop.ask('peer.add', { address: (await host.ask('admin.invite.create', {})).url });
+  await laptop.addHost(host);
   await laptop.ask('data.set', { ...NOTE, fields: { n: 1 }, wait: 'copied' });
   const start = async () => {
     const admitter = events(laptop.lines('device.link', {}));

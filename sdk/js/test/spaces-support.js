@@ -1,22 +1,11 @@
 // What the tests of spaces share.
 
-import assert from 'node:assert/strict';
-import { setTimeout as pause } from 'node:timers/promises';
-import { isDeepStrictEqual } from 'node:util';
 import { NativePod } from './native.js';
 
 export const APP = 'org.example.test';
 export const PLAN = { space: 'Trip', app: APP, path: 'notes/plan' };
 
-const TIMEOUT_MS = 60_000;
-
-/** Reads until the result is the expected one. */
-export async function eventually(read, expected) {
-  for (const since = Date.now(); ; await pause(100)) {
-    const actual = await Promise.resolve().then(read).catch((error) => error);
-    if (isDeepStrictEqual(actual, expected) || Date.now() - since > TIMEOUT_MS) return assert.deepEqual(actual, expected);
-  }
-}
+export { eventually } from './support/wait.js';
 
 export const dataOf = async (db, path = PLAN.path) => (await db.doc(path).get())?.data;
 

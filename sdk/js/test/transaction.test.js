@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { increment } from '../src/index.js';
 import { testCluster } from '../src/test/index.js';
+import { TIMEOUT_MS } from './support/wait.js';
 
 async function cluster(t) {
   const made = await testCluster();
@@ -86,7 +87,7 @@ test('a write that comes after the end of its transaction is refused', async (t)
   assert.throws(() => ended.set(a.doc('notes/late'), {}), /has ended/);
 });
 
-test('transactions that meet each other end though a test has faked timers', { timeout: 20_000 }, async (t) => {
+test('transactions that meet each other end though a test has faked timers', { timeout: TIMEOUT_MS }, async (t) => {
   const { a } = await cluster(t);
   const counter = a.doc('counters/1');
   await counter.set({ n: 0 });

@@ -32,7 +32,7 @@ export async function measure(name, documents) {
   const ends = [];
   // The package is loaded as it lies here, with nothing packed.
   const store = name === 'rhizome' ? `${HERE}/stores/${name}.mjs` : await pack(name);
-  const browser = await Browser.start({ after: (end) => ends.push(end) }, ROOT);
+  const browser = await Browser.withProfile({ after: (end) => ends.push(end) }, ROOT, { isFull: true });
   const ask = async (what, ...more) => {
     // Each question has a page that has loaded nothing yet.
     const page = await browser.context.newPage();

@@ -5,6 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { settled } from '../../../sdk/js/test/support/barrier.js';
 import { Pod, TIMEOUT_MS } from '../../console/test/pod.js';
 import { freeAddress } from '../../console/test/ports.js';
 
@@ -21,7 +22,7 @@ export async function addTenant(t, host, name) {
   const pod = await Pod.empty(t);
   await pod.run('init', '--name', name, '--device-name', 'first', '--kind', 'desktop');
   const { url } = await host.run('admin', 'invite', 'create', '--for', name, '--quota', '1GiB');
-  await pod.run('peer', 'add', url);
+  await pod.addHost(url);
   return pod;
 }
 
@@ -50,5 +51,6 @@ export async function linkDevice(t, admin, kind, pod) {
   const [{ digits }, { session }] = [await joining('digits'), await offer('asking')];
   await admin.run('device', 'link', '--session', session, '--digits', digits);
   await Promise.all([offer('done'), joining('done')]);
+  await settled(admin, pod);
   return pod;
 }

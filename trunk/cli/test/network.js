@@ -5,6 +5,8 @@ import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { settled } from '../../../sdk/js/test/support/barrier.js';
+import { captureLog } from '../../../sdk/js/test/support/logs.js';
 import { PROGRAM, Pod, folderWith, until } from '../../console/test/pod.js';
 
 export const SERVER = '203.0.113.1';
@@ -28,7 +30,8 @@ class Namespace {
   }
 
   spawn(command, env) {
-    const child = spawn('nsenter', [...this.enter, ...command], { env: { PATH: process.env.PATH, ...this.env, ...env } });
+    const { PATH, RHIZOME_TIMING } = process.env;
+    const child = spawn('nsenter', [...this.enter, ...command], { env: { PATH, RHIZOME_TIMING, ...this.env, ...env } });
     this.t.after(() => child.kill('SIGKILL'));
     return child;
   }
@@ -92,12 +95,11 @@ export async function newInternet(t) {
 /** Commands reach it over its Unix socket, which works across network namespaces. */
 class NetworkPod extends Pod {
   async start() {
-    let log = '';
     this.child = this.namespace.spawn([PROGRAM, 'run', '--dir', this.dir, ...this.flags], this.env);
-    this.child.stderr.on('data', (text) => (log += text));
+    const log = captureLog(this.dir, this.child);
     await until('the pod responds', () => {
-      if (this.child.exitCode !== null) throw new Error(`the pod exited: ${log}`);
-      return this.run('status').catch(() => false);
+      if (this.child.exitCode !== null) throw new Error(`the pod exited: ${log()}`);
+      return this.ask('status').catch(() => false);
     });
   }
 
@@ -135,11 +137,12 @@ class NetworkPod extends Pod {
     const [{ digits }, { session }] = await Promise.all([joining('digits'), admitting('asking')]);
     await this.run('device', 'link', '--session', session, '--digits', digits);
     await joining();
+    await settled(this, other);
   }
 
   usesPath(name, path) {
     const matches = (device) => device.name === name && device.path === path;
-    return until(`the path to ${name} is ${path}`, async () => (await this.run('status')).devices.some(matches));
+    return until(`the path to ${name} is ${path}`, async () => (await this.ask('status')).devices.some(matches));
   }
 
   has(...args) {

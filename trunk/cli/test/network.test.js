@@ -26,7 +26,7 @@ async function twoHomes(t, router) {
   const internet = await newInternet(t);
   const [host, one, two] = await Promise.all([httpsHost(internet), internet.home(1, router), internet.home(2, router)]);
   const [laptop, desktop] = await Promise.all([newUser(one), two.pod()]);
-  await laptop.run('peer', 'add', host.invitation);
+  await laptop.addHost(host.invitation);
   await laptop.link(desktop);
   return { internet, host, laptop, desktop };
 }
@@ -53,7 +53,7 @@ describe('connectivity', { skip, concurrency: 3 }, () => {
     const friend = await newUser(desktop.namespace);
     await laptop.run('space', 'create', 'Trip');
     await laptop.run('data', 'set', 'plans/rome', 'n=1', '--space', 'Trip');
-    await friend.run('space', 'join', (await laptop.run('space', 'invite', 'Trip')).link);
+    await friend.joinSpace(laptop, 'Trip');
     await friend.has('plans/rome', '--space', 'Trip');
 
     const { probes, advice } = await checking;
@@ -71,7 +71,7 @@ describe('connectivity', { skip, concurrency: 3 }, () => {
   it('falls back when UDP stops, and recovers through a proxy', async (t) => {
     const internet = await newInternet(t);
     const [host, laptop] = await Promise.all([httpsHost(internet), internet.home(1).then(newUser)]);
-    await laptop.run('peer', 'add', host.invitation);
+    await laptop.addHost(host.invitation);
     laptop.namespace.filter(NO_UDP);
     // More datagrams than a tunnel queues.
     const text = randomBytes(500_000).toString('base64');
@@ -116,7 +116,7 @@ describe('connectivity', { skip, concurrency: 3 }, () => {
     const host = await internet.host(`--listen ${SERVER}:7733 --browsers ${SERVER}:8080`);
     const [one, two, three] = await Promise.all([1, 2, 3].map((n) => internet.home(n, { filter: NO_UDP })));
     const [laptop, desktop, fresh] = await Promise.all([newUser(one), two.pod(), three.pod()]);
-    await laptop.run('peer', 'add', host.invitation, '--via', via);
+    await laptop.addHost(host.invitation, '--via', via);
     await laptop.link(desktop);
     await syncBothWays(laptop, desktop, 'notes', CONFIRMED);
     await restore(laptop, fresh, via);

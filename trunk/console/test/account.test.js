@@ -29,9 +29,9 @@ async function signUp({ url, phone }) {
   await phone.sees('Anyone with these words');
   await phone.audit('account-words');
   await phone.go('Bookmarks');
-  await phone.click('New bookmark');
-  await phone.fill({ Address: 'https://soup.example/', Title: 'Lentil soup' });
-  await phone.click('Save');
+  const form = await phone.openDialog('New bookmark');
+  await form.fill({ Address: 'https://soup.example/', Title: 'Lentil soup' });
+  await form.click('Save');
 }
 
 async function saveWords(world) {
@@ -42,7 +42,7 @@ async function saveWords(world) {
   world.words = (await readFile(await phone.download('Save as file'), 'utf8')).split('\n')[2];
   await phone.click('I have saved them');
   await phone.sees('Type these words');
-  const labels = await phone.top.locator('label').allInnerTexts();
+  const labels = await phone.root.locator('label').allInnerTexts();
   const answer = async (wordAt) => {
     for (const label of labels) await phone.fill({ [label]: wordAt(label.split(' ')[1] - 1) });
     await phone.click('Check words');
@@ -60,7 +60,7 @@ async function addPasskey({ phone }) {
   await session.send('WebAuthn.addVirtualAuthenticator', {
     options: { protocol: 'ctap2', transport: 'internal', ...can },
   });
-  await phone.click('Add a passkey', 'Add');
+  await phone.confirm('Add a passkey', 'Add a passkey', 'Add');
   await phone.control('Remove Ana').waitFor();
   // The phone is erased later, so the host must have everything.
   await phone.sees('All changes confirmed');
@@ -71,25 +71,25 @@ async function linkAndRemove({ url, phone, tablet }) {
   await tablet.fill({ 'Your name': 'Ben' });
   await tablet.click('Create account');
   await tablet.sees('link is used up');
-  await phone.click('Link a device');
-  await tablet.page.goto(await phone.scanQrCode());
-  if (LONG) await phone.audit('account-link');
-  await tablet.click('Link this device');
-  await tablet.fill({ 'Device name': 'Tablet' });
-  await tablet.click('Link');
+  const offer = await phone.openDialog('Link a device');
+  await tablet.page.goto(await offer.scanQrCode());
+  if (LONG) await offer.audit('account-link');
+  const form = await tablet.openDialog('Link this device');
+  await form.fill({ 'Device name': 'Tablet' });
+  await form.click('Link');
   await approve(phone, tablet);
   await seesBookmark(tablet);
   await phone.audit('account');
-  await phone.click('Remove Tablet', 'Remove');
+  await phone.confirm('Remove Tablet', 'Remove Tablet?', 'Remove');
   await tablet.go('Account');
   await tablet.sees('This device is signed out');
 }
 
 async function signInByPasskey({ phone }) {
   await phone.go('Settings');
-  await phone.click('Erase this device');
-  await phone.sees('recovery words or a passkey');
-  await phone.click('Erase');
+  const question = await phone.openDialog('Erase this device', 'Erase this device?');
+  await question.sees('recovery words or a passkey');
+  await question.click('Erase');
   await phone.sees('Welcome to Rhizome');
   if (LONG) await phone.audit('account-welcome');
   assert.equal(phone.page.url(), `${APP}#/`);
@@ -113,20 +113,22 @@ async function signInAgainByWords({ tablet, words }) {
 
 async function manage({ phone, words }) {
   await phone.go('Account');
-  await phone.click('Remove First device', 'Remove');
-  await phone.fill({ 'Recovery words': words });
-  await phone.audit('account-remove');
-  await phone.click('Remove', 'Remove Ana', 'Remove');
+  const removal = await phone.openDialog('Remove First device', 'Remove First device?');
+  await removal.click('Remove');
+  await removal.fill({ 'Recovery words': words });
+  await removal.audit('account-remove');
+  await removal.click('Remove');
+  await phone.confirm('Remove Ana', 'Remove Ana?', 'Remove');
   await phone.sees('No passkey');
-  await phone.click('Free up space', 'Delete history');
+  await phone.confirm('Free up space', 'Delete history?', 'Delete history');
   await seesBookmark(phone);
 }
 
 async function createSpace({ host, phone }) {
   await phone.go('Spaces');
-  await phone.click('New space');
-  await phone.fill({ Name: 'Trip' });
-  await phone.click('Create');
+  const form = await phone.openDialog('New space');
+  await form.fill({ Name: 'Trip' });
+  await form.click('Create');
   const tenants = async () => (await host.run('admin', 'tenant', 'list')).tenants;
   await until('the space is hosted', async () => (await tenants()).length === 2);
 }

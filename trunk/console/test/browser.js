@@ -1,13 +1,12 @@
 // The console in Chromium, operated by roles and labels.
 
 import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
-import jsQR from 'jsqr';
-import { chromium } from 'playwright-core';
-import { FRUGAL } from '../../../sdk/js/test/browser/flags.js';
-import { TIMEOUT_MS, until } from './pod.js';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { launch, program } from '../../../sdk/js/test/browser/launch.js';
+import { TIMEOUT_MS } from './pod.js';
 import { LONG } from './steps.js';
+import { Dialog, View } from './view.js';
 
 export const DESKTOP = { width: 1280, height: 800 };
 export const PHONE = { width: 375, height: 740 };
@@ -17,22 +16,9 @@ const SCREENSHOTS = process.env.RHIZOME_SCREENSHOTS;
 
 const AXE = readFileSync(new URL(import.meta.resolve('axe-core/axe.min.js')), 'utf8');
 
-/** The headless shell draws no browser window, and so needs less CPU. */
-const executablePath = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
-  .flatMap((name) => process.env.PATH.split(delimiter).map((folder) => join(folder, name)))
-  .find((path) => existsSync(path));
+export const skip = !program && 'Chromium is not installed';
 
-export const skip = !executablePath && 'Chromium is not installed';
-
-export async function launch(t, args = []) {
-  const browser = await chromium.launch({
-    executablePath,
-    chromiumSandbox: process.getuid?.() !== 0,
-    args: [...FRUGAL, ...args],
-  });
-  t.after(() => browser.close());
-  return browser;
-}
+export { launch };
 
 /** axe-core is slow, so it sees each view once unless RHIZOME_LONG is set. */
 const audited = new Set();
@@ -66,7 +52,7 @@ async function seriousViolations() {
   );
 }
 
-export class Tab {
+export class Tab extends View {
   /** Uncaught exceptions and violations of the content security policy. */
   errors = [];
 
@@ -102,62 +88,29 @@ export class Tab {
     await this.page.waitForURL((url) => url.origin === origin);
   }
 
-  /** The topmost dialog, or else the page. */
-  get top() {
-    return this.page.locator('#app, dialog[open]').last();
+  /** The page. It matches nothing while a dialog covers it, so actions wait for that to close. */
+  get root() {
+    return this.page.locator('xpath=id("app")[not(//dialog[@open])]');
   }
 
-  control(name) {
-    const by = (role) => this.top.getByRole(role, { name, exact: true });
-    return by('button').or(by('link')).first();
-  }
-
-  async click(...names) {
-    // A busy button may be opening a dialog whose own button has the same name.
-    const idle = this.page.locator(':not([aria-disabled="true"])');
-    for (const name of names) await this.#explain(this.control(name).and(idle).click());
-  }
-
-  field(label) {
-    return this.top.getByLabel(label, { exact: true });
-  }
-
-  async fill(values) {
-    for (const [label, value] of Object.entries(values)) await this.field(label).fill(value);
-  }
-
-  sees(text) {
-    return this.#explain(this.top.getByText(text).filter({ visible: true }).first().waitFor());
-  }
-
-  /** Waits until the image at `locator` is decoded. A live view may replace it meanwhile. */
-  seesImage(locator) {
-    const isDecoded = (image) => image.decode().then(() => true, () => false);
-    return this.#explain(until('the image is shown', () => locator.evaluate(isDecoded)));
-  }
-
-  seesError() {
-    return this.top.getByRole('alert').first().waitFor();
+  /** The dialog with this title. Actions in it wait until it is open and topmost. */
+  dialog(title) {
+    return new Dialog(this, title);
   }
 
   async go(screen) {
     await this.page.locator('dialog').first().waitFor({ state: 'detached' });
-    const link = this.top
+    const link = this.root
       .getByRole('navigation', { name: /^(Main|More)$/ })
       .getByRole('link', { name: new RegExp(`^${screen}[ \\d]*$`) });
-    await this.top.getByRole('navigation', { name: 'Main' }).waitFor();
+    await this.root.getByRole('navigation', { name: 'Main' }).waitFor();
     if (!(await link.count()) && this.look.viewport === PHONE) await this.click('More');
-    if (!(await link.count())) await this.top.getByRole('navigation').getByText('Manage').click();
+    if (!(await link.count())) await this.root.getByRole('navigation').getByText('Manage').click();
     await link.click();
     await this.page
       .getByRole('main')
       .and(this.page.getByLabel(screen, { exact: true }))
       .waitFor();
-  }
-
-  async choose(button, files) {
-    const [chooser] = await Promise.all([this.page.waitForEvent('filechooser'), this.click(button)]);
-    await chooser.setFiles(files);
   }
 
   /** Drags files or folders from the disk onto the page. */
@@ -173,29 +126,14 @@ export class Tab {
     }
   }
 
-  async download(button) {
-    const [download] = await Promise.all([this.page.waitForEvent('download'), this.click(button)]);
-    return download.path();
-  }
-
-  async scanQrCode() {
-    const side = 400;
-    const pixels = await this.top.getByAltText(/QR code/).evaluate(async (image, side) => {
-      await image.decode();
-      const canvas = new OffscreenCanvas(side, side).getContext('2d');
-      canvas.drawImage(image, 0, 0, side, side);
-      return canvas.getImageData(0, 0, side, side).data;
-    }, side);
-    return jsQR(pixels, side, side).data;
-  }
-
   /** Checks the screen for accessibility, horizontal overflow and script errors. */
-  async audit(name) {
+  async audit(name, dialog) {
     const { page } = this;
     const looks = [DESKTOP, PHONE].flatMap((viewport) =>
       ['light', 'dark'].map((colorScheme) => ({ viewport, colorScheme })),
     );
-    await this.top.locator('[aria-busy], [aria-disabled]:visible').first().waitFor({ state: 'detached' });
+    await (dialog?.shown() ?? page.locator('dialog[open]').first().waitFor({ state: 'detached' }));
+    await (dialog ?? this).root.locator('[aria-busy], [aria-disabled]:visible').first().waitFor({ state: 'detached' });
     for (const look of SCREENSHOTS || LONG ? looks : []) {
       await this.#use(look);
       if (SCREENSHOTS)
@@ -209,15 +147,6 @@ export class Tab {
     const view = await page.evaluate(viewKey);
     await this.#check(name, !audited.has(view));
     audited.add(view);
-  }
-
-  /** Adds the text on the screen to a failure. */
-  #explain(action) {
-    return action.catch(async (error) => {
-      throw new Error(`On screen: ${JSON.stringify(await this.top.innerText())} ${this.errors}`, {
-        cause: error,
-      });
-    });
   }
 
   async #use({ viewport, colorScheme }) {

@@ -10,7 +10,7 @@ import { Pod, folderWith, until } from './pod.js';
 const skip = skipBrowser || (!process.env.RHIZOME_LONG && 'set RHIZOME_LONG=1');
 const PHOTOS = 1000;
 
-const open = (tab, name) => tab.top.getByRole('link', { name }).first().click();
+const open = (tab, name) => tab.root.getByRole('link', { name }).first().click();
 const closed = (tab) => tab.page.locator('dialog').first().waitFor({ state: 'detached' });
 
 test('content at scale and in a space', { skip }, async (t) => {
@@ -25,16 +25,16 @@ test('content at scale and in a space', { skip }, async (t) => {
 async function editSharedContact(tab, pod) {
   await pod.run('data', 'set', 'contacts/vet', 'name=Vet', '--space', 'Club');
   await tab.go('Contacts');
-  await tab.click('New contact');
-  await tab.fill({ Name: 'Émile' });
-  await tab.click('Save');
+  const form = await tab.openDialog('New contact');
+  await form.fill({ Name: 'Émile' });
+  await form.click('Save');
   await closed(tab);
-  assert.deepEqual(await tab.top.locator('.item strong').allInnerTexts(), ['Émile', 'Vet']);
+  assert.deepEqual(await tab.root.locator('.item strong').allInnerTexts(), ['Émile', 'Vet']);
   await open(tab, /Vet.*Club/);
-  await tab.top.getByRole('heading', { name: 'Vet' }).waitFor();
-  await tab.click('Edit');
-  await tab.fill({ Phone: '555' });
-  await tab.click('Save');
+  await tab.root.getByRole('heading', { name: 'Vet' }).waitFor();
+  const editor = await tab.openDialog('Edit', 'Edit contact');
+  await editor.fill({ Phone: '555' });
+  await editor.click('Save');
   await closed(tab);
   const { document } = await pod.run('data', 'get', 'contacts/vet', '--space', 'Club');
   assert.deepEqual(document.fields, { name: 'Vet', phones: [{ value: '555' }] });
@@ -53,11 +53,13 @@ async function manageSharedFolder(tab, pod) {
   await tab.audit('files-list');
   await tab.click('Bring them back');
   await open(tab, 'may.txt');
-  await tab.click('Move', 'old');
-  await tab.audit('file-move');
-  await tab.click('Move here');
-  await tab.control('Download').waitFor();
-  await tab.click('Close');
+  const preview = tab.dialog('may.txt');
+  const move = await preview.openDialog('Move', 'Move may.txt');
+  await move.click('old');
+  await move.audit('file-move');
+  await move.click('Move here');
+  await preview.control('Download').waitFor();
+  await preview.click('Close');
   await pod.run('folder', 'wait', dir);
   assert.equal((await readdir(join(dir, 'old'))).length, 26);
 }

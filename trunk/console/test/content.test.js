@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { DESKTOP, Tab, launch, skip } from './browser.js';
 import { answerFolderDialog } from './folder-dialog.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
-import { approve, launchFor, newPhone, restart } from './phone.js';
+import { launchFor, linkByQrCode, newPhone, restart } from './phone.js';
 import { Pod, ROOT, folderWith, until } from './pod.js';
 import { LONG } from './steps.js';
 
@@ -18,7 +18,7 @@ const SVG = `<svg xmlns="http://www.w3.org/2000/svg" width="90" height="90">
   <script>localStorage.ran = 1</script><circle cx="45" cy="45" r="30"/></svg>`;
 
 const file = (name, content) => ({ name, mimeType: 'text/plain', buffer: Buffer.from(content) });
-const open = (tab, name) => tab.top.getByRole('link', { name }).first().click();
+const open = (tab, name) => tab.root.getByRole('link', { name }).first().click();
 const closed = (tab) => tab.page.locator('dialog').first().waitFor({ state: 'detached' });
 
 test('content is edited in the console', { skip }, async (t) => {
@@ -42,7 +42,7 @@ test('content is edited in the console', { skip }, async (t) => {
   await t.test('the phone keeps files offline', long, async () => {
     const host = await startHost(t, await buildApp());
     const browser = await launchFor(t, host);
-    await pod.run('peer', 'add', host.invitation);
+    await pod.addHost(host.invitation);
     await keepOffline(tab, await newPhone(t, browser, { 'pods.test': host.port }), host, dir);
   });
 });
@@ -53,17 +53,18 @@ async function editContact(tab, pod) {
   await open(tab, 'Zoë Sample');
   assert.equal(await tab.control('+49 30 555 0100').getAttribute('href'), 'tel:+49305550100');
   await tab.audit('contact');
-  await tab.click('Edit', 'Add phone');
-  await tab.fill({ Name: 'Zoë Miller', 'Phone 2': '555 0199', 'Job title': 'Beekeeper' });
+  const form = await tab.openDialog('Edit', 'Edit contact');
+  await form.click('Add phone');
+  await form.fill({ Name: 'Zoë Miller', 'Phone 2': '555 0199', 'Job title': 'Beekeeper' });
   await tab.page.reload();
   await tab.click('Edit');
-  await tab.sees('unsaved changes were restored');
-  await tab.audit('contact-form');
+  await form.sees('unsaved changes were restored');
+  await form.audit('contact-form');
   const path = `contacts/${tab.page.url().split('id=')[1]}`;
   await pod.run('data', 'update', path, 'jobTitle=Baker', 'note=Moved');
-  await tab.click('Save');
-  await tab.sees('changed while you edited it: “Baker”');
-  await tab.click('Save');
+  await form.click('Save');
+  await form.sees('changed while you edited it: “Baker”');
+  await form.click('Save');
   await closed(tab);
   await tab.sees('555 0199');
 }
@@ -80,42 +81,45 @@ async function showGroup(tab, pod) {
 }
 
 async function editEvents(tab) {
-  const day = (name) => tab.top.getByRole('region', { name }).getByRole('link');
+  const day = (name) => tab.root.getByRole('region', { name }).getByRole('link');
   const visit = (query) => tab.page.goto(new URL(`#/calendar?${query}`, tab.page.url()).href);
   await visit('day=2024-02-29');
   assert.match(await day('February 29').innerText(), /All day\s+Order seeds/);
   await visit('day=2024-07-01&view=agenda');
   await day('July 15').click();
-  await tab.sees(/4:00\s–\s5:30\sAM/);
-  await tab.audit('event');
-  await tab.click('Delete', 'Only this event');
+  const event = tab.dialog(/^Hive check/);
+  await event.sees(/4:00\s–\s5:30\sAM/);
+  await event.audit('event');
+  await event.confirm('Delete', 'Delete a repeating event', 'Only this event');
   await closed(tab);
   await day('July 22').click();
-  await tab.click('Edit', 'Only this event');
-  await tab.fill({ Title: 'Harvest', Time: '16:00' });
-  await tab.click('Save');
+  const scope = await event.openDialog('Edit', 'Edit a repeating event');
+  const editor = await scope.openDialog('Only this event', 'Edit event');
+  await editor.fill({ Title: 'Harvest', Time: '16:00' });
+  await editor.click('Save');
   await closed(tab);
   await day('July 22').getByText('Harvest').waitFor();
   assert.equal(await day(/July/).count(), 3);
   await tab.audit('agenda');
-  await tab.click('Month', 'New event');
-  await tab.fill({ Title: 'Fair', Date: '2024-07-04', 'End date': '2024-07-05' });
-  await tab.field('Repeat').selectOption('Every year');
-  await tab.audit('event-form');
-  await tab.field('All day').check();
-  await tab.click('Save');
+  await tab.click('Month');
+  const form = await tab.openDialog('New event');
+  await form.fill({ Title: 'Fair', Date: '2024-07-04', 'End date': '2024-07-05' });
+  await form.field('Repeat').selectOption('Every year');
+  await form.audit('event-form');
+  await form.field('All day').check();
+  await form.click('Save');
   await day('July 4').waitFor();
   await tab.audit('month');
 }
 
 async function addBookmark(tab) {
   await tab.go('Bookmarks');
-  await tab.click('New bookmark');
-  await tab.fill({ Address: 'javascript:f()', Title: 'Soup', Folder: 'Food / Hot' });
-  await tab.click('Save');
-  await tab.sees('Enter a web address');
-  await tab.fill({ Address: 'example.org/soup' });
-  await tab.click('Save');
+  const form = await tab.openDialog('New bookmark');
+  await form.fill({ Address: 'javascript:f()', Title: 'Soup', Folder: 'Food / Hot' });
+  await form.click('Save');
+  await form.sees('Enter a web address');
+  await form.fill({ Address: 'example.org/soup' });
+  await form.click('Save');
   assert.equal(await tab.control('Soup').getAttribute('href'), 'https://example.org/soup');
   await tab.audit('bookmarks');
 }
@@ -138,14 +142,14 @@ async function checkExport(pod) {
 async function syncFolder(tab, pod, dir) {
   await tab.go('Files');
   const planned = tab.page.waitForRequest(/console\.folder\.add/);
-  const [request] = await Promise.all([planned, tab.click('Sync a folder')]);
-  await tab.sees('Adds 3 files');
-  await tab.audit('sync-folder');
+  const [request, form] = await Promise.all([planned, tab.openDialog('Sync a folder')]);
+  await form.sees('Adds 3 files');
+  await form.audit('sync-folder');
   const other = { headers: request.headers(), data: { dir: await folderWith('other') } };
   for (const url of [request.url(), request.url().replace('console.', '')]) {
     assert.equal((await tab.page.request.post(url, other)).status(), 403);
   }
-  await tab.click('Start syncing');
+  await form.click('Start syncing');
   await tab.sees(`with ${dir}`);
   await pod.run('folder', 'wait', 'Stuff');
 }
@@ -154,79 +158,78 @@ async function useFiles(tab, pod, dir) {
   await tab.seesImage(tab.control('a.png').locator('img'));
   await tab.audit('files-grid');
   await open(tab, 'b.svg');
-  await tab.seesImage(tab.top.getByAltText('b.svg'));
+  const drawing = tab.dialog('b.svg');
+  await drawing.seesImage(drawing.root.getByAltText('b.svg'));
   assert.equal(await tab.page.evaluate(() => localStorage.ran), undefined);
-  await tab.click('Close');
+  await drawing.click('Close');
   await open(tab, 'plan.txt');
-  await tab.click('Versions');
-  await tab.choose('Upload a new version', file('new.txt', 'Second'));
-  await tab.sees('Second');
-  await tab.click('Versions', 'View');
-  await tab.audit('file-versions');
-  await tab.click('Restore');
-  await tab.control('Rename').waitFor();
-  await tab.sees('First');
-  await tab.click('Close');
+  const plan = tab.dialog('plan.txt');
+  const versions = await plan.openDialog('Versions');
+  await versions.choose('Upload a new version', file('new.txt', 'Second'));
+  await plan.sees('Second');
+  await plan.confirm('Versions', 'Versions', 'View');
+  await versions.audit('file-versions');
+  await versions.click('Restore');
+  await plan.control('Rename').waitFor();
+  await plan.sees('First');
+  await plan.click('Close');
   const large = randomBytes(1_100_000);
   await tab.choose('Upload', file('plan.txt', large));
-  await tab.sees('yours is named plan (2).txt');
-  await tab.click('Done');
+  await tab.dialog('Upload').sees('yours is named plan (2).txt');
+  await tab.dialog('Upload').click('Done');
   await open(tab, 'plan (2).txt');
-  await tab.sees('no preview above 1 MB');
-  assert.ok(large.equals(await readFile(await tab.download('Download'))));
-  await tab.click('Rename');
-  await tab.fill({ Name: 'large.bin' });
-  await tab.click('Rename');
-  await tab.control('Download').waitFor();
-  await tab.click('Close');
+  const copy = tab.dialog('plan (2).txt');
+  await copy.sees('no preview above 1 MB');
+  assert.ok(large.equals(await readFile(await copy.download('Download'))));
+  const form = await copy.openDialog('Rename', 'Rename plan (2).txt');
+  await form.fill({ Name: 'large.bin' });
+  await form.click('Rename');
+  await tab.dialog('large.bin').control('Download').waitFor();
+  await tab.dialog('large.bin').click('Close');
   await pod.run('folder', 'wait', 'Stuff');
   assert.ok(large.equals(await readFile(join(dir, 'large.bin'))));
   await tab.go('Import');
   await tab.drop(join(dir, 'a.png'));
-  await tab.click('Add to Files', 'Upload');
+  await tab.dialog('Import a.png').confirm('Add to Files', 'Upload 1 file', 'Upload');
   await open(tab, 'a.png');
-  await tab.click('Delete');
-  await tab.sees('restore it from Trash');
-  await tab.click('Delete');
+  const question = await tab.dialog('a.png').openDialog('Delete', 'Delete a.png?');
+  await question.sees('restore it from Trash');
+  await question.click('Delete');
   await tab.sees('No files here');
 }
 
 async function keepOffline(laptop, phone, host, dir) {
-  await laptop.go('Devices');
-  await laptop.click('Link a device');
-  await phone.page.goto(await laptop.scanQrCode());
-  await phone.click('Link this device', 'Link');
-  await approve(laptop, phone);
+  await linkByQrCode(laptop, phone);
+  const [picture, large, plan] = ['a.png', 'large.bin', 'plan.txt'].map((name) => phone.dialog(name));
   const browse = async (name) => {
     await phone.go('Files');
     await open(phone, 'Stuff');
     await open(phone, name);
   };
   await browse('a.png');
-  await phone.seesImage(phone.top.getByAltText('a.png'));
-  await phone.audit('file-preview');
-  await phone.click('Close');
+  await picture.seesImage(picture.root.getByAltText('a.png'));
+  await picture.audit('file-preview');
+  await picture.click('Close');
   await phone.choose('Upload', file('camera.png', Buffer.concat([PICTURE, PICTURE])));
   await until('the upload is on disk', async () => (await readdir(dir)).includes('camera.png'));
   await open(phone, 'large.bin');
-  await phone.page.getByRole('dialog', { name: 'large.bin' }).waitFor();
-  await phone.field('Keep offline').check();
-  await phone.sees('Available offline');
-  await phone.click('Close');
+  await large.field('Keep offline').check();
+  await large.sees('Available offline');
+  await large.click('Close');
   await phone.go('Settings');
   await phone.sees('Ready for offline use');
   await host.stop();
   await restart(phone);
   await browse('plan.txt');
-  await phone.sees('This file is not saved here');
-  await phone.click('Close');
+  await plan.sees('This file is not saved here');
+  await plan.click('Close');
   await open(phone, /^a\.png/);
-  await phone.seesImage(phone.top.getByAltText('a.png'));
-  await phone.click('Close');
+  await picture.seesImage(picture.root.getByAltText('a.png'));
+  await picture.click('Close');
   await phone.go('Settings');
   await phone.click('Free up space');
   await phone.audit('offline-files');
   await browse('large.bin');
-  const kept = await readFile(await phone.download('Download'));
+  const kept = await readFile(await large.download('Download'));
   assert.ok(kept.equals(await readFile(join(dir, 'large.bin'))));
 }

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { Tab, skip } from './browser.js';
 import { answerFolderDialog } from './folder-dialog.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
-import { approve, launchFor, newPhone } from './phone.js';
+import { launchFor, linkByQrCode, newPhone } from './phone.js';
 import { Pod, folderWith, until } from './pod.js';
 import { LONG, runSteps } from './steps.js';
 
@@ -32,10 +32,10 @@ async function recentFile({ tab, pod, dir }) {
   await pod.run('folder', 'add', dir);
   await pod.run('folder', 'wait', dir);
   await tab.sees('index.html');
-  assert.deepEqual(await tab.top.locator('.recent-items strong').allInnerTexts(), ['index.html']);
-  await tab.click(/^index.html/);
-  await tab.control('Download').waitFor();
-  await tab.click('Close');
+  assert.deepEqual(await tab.root.locator('.recent-items strong').allInnerTexts(), ['index.html']);
+  const preview = await tab.openDialog(/^index.html/, 'index.html');
+  await preview.control('Download').waitFor();
+  await preview.click('Close');
   await tab.page.waitForURL((url) => !url.hash.includes('file='));
 }
 
@@ -47,24 +47,24 @@ async function publish({ tab, pod, host, dir }) {
       return (await fetch(url, { method: 'POST', headers, body })).status;
     }, [`/v1/console.${method}`, JSON.stringify(request)]);
   await tab.go('Sites');
-  await tab.click('Add a cloud peer');
-  await tab.top.getByText('Where do I get a cloud peer?').click();
-  await tab.sees('rhizome serve setup');
-  await tab.fill({ Invitation: host.invitation });
-  await tab.click('Add peer', 'Done');
+  const peer = await tab.openDialog('Add a cloud peer');
+  await peer.root.getByText('Where do I get a cloud peer?').click();
+  await peer.sees('rhizome serve setup');
+  await peer.fill({ Invitation: host.invitation });
+  await peer.click('Add peer', 'Done');
   await closed(tab);
   assert.equal(await status('folder.pick', { purpose: 'backup' }), 200);
   assert.equal(await status('site.publish', { name: 'blog', folder: dir }), 403);
-  await tab.click('Publish a folder');
-  await tab.fill({ 'Site name': 'blog' });
+  const form = await tab.openDialog('Publish a folder');
+  await form.fill({ 'Site name': 'blog' });
   assert.equal(await status('folder.add', { dir }), 403);
-  await tab.click('Continue');
-  await tab.sees('Publishes 1 file');
+  await form.click('Continue');
+  await form.sees('Publishes 1 file');
   // `.env`, and the `.rhizome` of a synced folder.
-  await tab.sees('Leaves out 2 hidden items');
-  await tab.field('Let anyone read these files').check();
-  await tab.audit('site-publish');
-  await tab.click('Publish');
+  await form.sees('Leaves out 2 hidden items');
+  await form.field('Let anyone read these files').check();
+  await form.audit('site-publish');
+  await form.click('Publish');
   await tab.control('Update blog').waitFor();
   assert.equal((await pod.run('site', 'list')).sites[0].state, 'published');
 }
@@ -75,7 +75,7 @@ async function exportRenamed({ tab, pod }) {
   await tab.click(/^Soup/, 'Edit');
   await tab.fill({ Title: 'Stew' });
   await tab.click('Done');
-  await tab.top.getByRole('article').waitFor();
+  await tab.root.getByRole('article').waitFor();
   const out = await folderWith('export');
   await pod.run('export', out);
   const all = await readdir(join(out, 'notes'), { recursive: true });
@@ -88,20 +88,16 @@ async function markOverlaps({ t, browser, tab: laptop, pod, host }) {
   const phone = await newPhone(t, browser, { 'pods.test': host.port });
   await pod.run('data', 'set', 'notes/trip', 'title=Trip', 'body=Train at 9am');
   await pod.run('data', 'set', 'notes/list', 'title=List', 'body=- [ ] milk');
-  await laptop.go('Devices');
-  await laptop.click('Link a device');
-  await phone.page.goto(await laptop.scanQrCode());
-  await phone.click('Link this device', 'Link');
-  await approve(laptop, phone);
+  await linkByQrCode(laptop, phone);
   for (const text of ['Train at 9am', 'milk', 'index.html']) await phone.sees(text);
   await host.stop();
   const setTime = async (tab, time) => {
-    await tab.top.getByRole('article').getByText('Train').waitFor();
+    await tab.root.getByRole('article').getByText('Train').waitFor();
     await tab.click('Edit');
     for (const key of ['Control+End', 'Control+Backspace']) await tab.field('Text').press(key);
     await tab.page.keyboard.insertText(time);
     await tab.click('Done');
-    await tab.top.getByRole('article').waitFor();
+    await tab.root.getByRole('article').waitFor();
   };
   for (const [tab, time] of [[laptop, '8am'], [phone, '10am']]) {
     await visit(tab, '#/notes?id=list');
@@ -113,7 +109,7 @@ async function markOverlaps({ t, browser, tab: laptop, pod, host }) {
   for (const tab of [laptop, phone]) await tab.sees(/joins “(8|10)am” on .* and “(8|10)am” on/);
   await phone.audit('notes-overlap');
   await setTime(laptop, '11am');
-  await phone.top.getByText('Two edits changed').waitFor({ state: 'detached' });
+  await phone.root.getByText('Two edits changed').waitFor({ state: 'detached' });
   const listIs = (body) => until(body, async () => (await fieldsAt(pod, 'notes/list')).body === body);
   await listIs('- [xx] milk');
   await Promise.all([laptop, phone].map((tab) => visit(tab, '#/notes?id=list')));
@@ -128,12 +124,12 @@ async function followDisk({ tab, pod }) {
   await pod.run('folder', 'wait', vault);
   await visit(tab, '#/notes');
   await tab.page.reload();
-  await tab.top.locator('.list:not(:has([aria-busy])) a.item').first().waitFor();
+  await tab.root.locator('.list:not(:has([aria-busy])) a.item').first().waitFor();
   await tab.page.route('**/data.ls', (route) => route.abort());
   await writeFile(join(vault, '7.md'), 'Changed on disk');
   await tab.sees('Changed on disk');
   await rm(join(vault, '7.md'));
-  await tab.top.getByText('Changed on disk').waitFor({ state: 'detached' });
+  await tab.root.getByText('Changed on disk').waitFor({ state: 'detached' });
   await tab.page.unroute('**/data.ls');
 }
 
@@ -143,20 +139,21 @@ async function keepDraftAndTheme({ tab, pod }) {
   await tab.field('Theme').selectOption('Dark');
   await pod.run('data', 'set', 'plants/fern', 'name=Fern', 'room=hall', 'pot=clay');
   await visit(tab, '#/data?collection=plants');
-  const openFern = () => tab.top.locator('tbody tr').click();
+  const openFern = () => tab.root.locator('tbody tr').click();
+  const form = tab.dialog('Fern');
   await openFern();
-  await tab.fill({ name: 'Tree fern' });
-  await tab.click('Remove field pot');
+  await form.fill({ name: 'Tree fern' });
+  await form.click('Remove field pot');
   await pod.run('data', 'update', 'plants/fern', 'room=attic');
   await page.reload();
   await openFern();
-  await tab.sees('unsaved changes were restored');
-  await tab.click('Save changes');
+  await form.sees('unsaved changes were restored');
+  await form.click('Save changes');
   await closed(tab);
   assert.deepEqual(await fieldsAt(pod, 'plants/fern'), { name: 'Tree fern', room: 'attic' });
 
   await openFern();
-  await tab.fill({ room: 'porch' });
+  await form.fill({ room: 'porch' });
   const url = page.url();
   await page.goto('about:blank');
   await pod.stop();

@@ -2,6 +2,7 @@
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
+import { builtOnce } from '../../../sdk/js/test/support/once.js';
 import { Pod, ROOT, folderWith } from './pod.js';
 import { freePort } from './ports.js';
 
@@ -19,10 +20,10 @@ export async function newCertificate() {
   return { cert, key };
 }
 
+/** The folder of the phone app. All tests of a run share it, and must not change it. */
 export async function buildApp() {
-  const folder = await folderWith('app');
-  execFileSync(process.execPath, [join(ROOT, 'trunk/console/phone/build.js'), '--quick', folder]);
-  return folder;
+  const script = join(ROOT, 'trunk/console/phone/build.js');
+  return builtOnce('phone-app', (folder) => execFileSync(process.execPath, [script, '--quick', folder]));
 }
 
 /** Starts a host that calls itself `pods.test` and serves the phone app from the folder `app`. */

@@ -61,8 +61,8 @@ test(
 
 async function startNew(tab) {
   await tab.audit('welcome');
-  await tab.click(/^Start new/);
-  await tab.fill({ 'Identity name': 'Ana', 'Device name': 'laptop' });
+  const form = await tab.openDialog(/^Start new/);
+  await form.fill({ 'Identity name': 'Ana', 'Device name': 'laptop' });
   await tab.page.keyboard.press('Enter');
   await tab.sees('Saved on this device only');
   await tab.audit('home-empty');
@@ -71,76 +71,79 @@ async function startNew(tab) {
 async function importVault(tab) {
   await tab.go('Import');
   await tab.drop(join(ROOT, 'examples/notes-sample'));
-  await tab.sees('Import 12 documents');
-  await tab.audit('import-preview');
-  await tab.click('Import 12 documents', 'notes', /^Welcome/, 'Garden plan');
+  const preview = tab.dialog('Import notes-sample');
+  await preview.sees('Import 12 documents');
+  await preview.audit('import-preview');
+  await preview.click('Import 12 documents', 'notes');
+  await tab.click(/^Welcome/, 'Garden plan');
   await seesPicture(tab);
   await tab.audit('note');
 }
 
 function seesPicture(tab, alt = 'The four beds') {
-  return tab.seesImage(tab.top.getByAltText(alt));
+  return tab.seesImage(tab.root.getByAltText(alt));
 }
 
 async function addHost(tab, invitation) {
   await tab.go('Devices');
-  await tab.click('Add a cloud peer');
-  await tab.fill({ Invitation: invitation });
-  await tab.click('Add peer');
-  await tab.sees('It cannot see');
-  await tab.audit('peer-added');
-  await tab.click('Done');
+  const form = await tab.openDialog('Add a cloud peer');
+  await form.fill({ Invitation: invitation });
+  await form.click('Add peer');
+  await form.sees('It cannot see');
+  await form.audit('peer-added');
+  await form.click('Done');
   await tab.sees('Online, direct');
   await tab.sees('Kit not checked');
 }
 
 async function saveKit(tab) {
   await tab.go('Home');
-  await tab.click('Show kit');
-  const code = await tab.scanQrCode();
-  await tab.sees(code);
-  await tab.audit('kit');
-  const words = await tab.top.getByRole('listitem').allTextContents();
-  const peer = await tab.top.locator('dt:text-is("Cloud peer") + dd').textContent();
+  const kit = await tab.openDialog('Show kit', 'Rhizome recovery kit');
+  const code = await kit.scanQrCode();
+  await kit.sees(code);
+  await kit.audit('kit');
+  const words = await kit.root.getByRole('listitem').allTextContents();
+  const peer = await kit.root.locator('dt:text-is("Cloud peer") + dd').textContent();
   assert.equal(words.length, 24);
-  await tab.click('I have saved it');
-  const labels = await tab.top.getByText(/^Word \d+$/).allTextContents();
-  await tab.fill(Object.fromEntries(labels.map((label) => [label, 'incorrect'])));
-  await tab.click('Check words');
-  await tab.seesError();
-  await tab.audit('kit-check');
-  await tab.fill(Object.fromEntries(labels.map((label) => [label, words[label.slice(5) - 1]])));
-  await tab.click('Check words', 'Done');
+  await kit.click('I have saved it');
+  const labels = await kit.root.getByText(/^Word \d+$/).allTextContents();
+  await kit.fill(Object.fromEntries(labels.map((label) => [label, 'incorrect'])));
+  await kit.click('Check words');
+  await kit.seesError();
+  await kit.audit('kit-check');
+  await kit.fill(Object.fromEntries(labels.map((label) => [label, words[label.slice(5) - 1]])));
+  await kit.click('Check words', 'Done');
   await tab.sees('Your data is safe');
   await tab.go('Backup');
-  await tab.click('Test recovery');
-  await tab.fill({ 'Recovery words': code });
-  await tab.click('Start test');
-  await tab.sees('Recovery works');
-  await tab.click('Done');
+  const trial = await tab.openDialog('Test recovery');
+  await trial.fill({ 'Recovery words': code });
+  await trial.click('Start test');
+  await trial.sees('Recovery works');
+  await trial.click('Done');
   return { words: words.join(' '), peer };
 }
 
 async function linkPhone(laptop, phone) {
   await laptop.go('Devices');
-  await laptop.click('Link a device');
-  const abandoned = await laptop.scanQrCode();
-  await laptop.sees('The phone app comes from pods.test');
-  await laptop.audit('link-code');
-  await laptop.click('Close');
+  const offer = await laptop.openDialog('Link a device');
+  const abandoned = await offer.scanQrCode();
+  await offer.sees('The phone app comes from pods.test');
+  await offer.audit('link-code');
+  await offer.click('Close');
   await phone.page.goto(abandoned);
   await phone.sees('The phone app comes from pods.test');
   await phone.audit('phone-welcome-link');
-  await phone.click('Link this device', 'Link');
-  await phone.sees('The linking code is not active');
-  await phone.audit('phone-link-failed');
+  const form = await phone.openDialog('Link this device');
+  await form.click('Link');
+  await form.sees('The linking code is not active');
+  await form.audit('phone-link-failed');
   await laptop.click('Link a device');
-  await phone.page.goto(await laptop.scanQrCode());
+  await phone.page.goto(await offer.scanQrCode());
   await phone.click('Link this device');
-  await phone.fill({ 'Device name': 'phone' });
-  await phone.click('Link');
-  await phone.sees('Type these digits');
-  await phone.audit('phone-digits');
+  await form.fill({ 'Device name': 'phone' });
+  await form.click('Link');
+  await form.sees('Type these digits');
+  await form.audit('phone-digits');
   await approve(laptop, phone);
   await laptop.audit('devices');
   await laptop.go('Home');
@@ -171,7 +174,7 @@ async function editPlan(tab, title, change) {
   await tab.click(/^Garden plan/, 'Edit');
   await tab.fill({ Title: title, Text: change(await editorText(tab)) });
   await tab.click('Done');
-  await tab.top.getByRole('heading', { name: title, level: 2 }).waitFor();
+  await tab.root.getByRole('heading', { name: title, level: 2 }).waitFor();
 }
 
 /** Picks the title that lost, and returns it. */
@@ -180,8 +183,8 @@ async function resolveConflict(tab) {
   await tab.sees('All changes confirmed');
   await tab.sees('Use this version');
   await tab.audit('phone-conflict');
-  await tab.top.locator('.diff').nth(1).waitFor();
-  const titles = await tab.top.locator('.diff').allTextContents();
+  await tab.root.locator('.diff').nth(1).waitFor();
+  const titles = await tab.root.locator('.diff').allTextContents();
   assert.deepEqual(titles.toSorted(), ['Garden plan for spring', 'Garden plan with herbs']);
   await tab.click('Use this version');
   await tab.sees('No conflicts');
@@ -191,7 +194,7 @@ async function resolveConflict(tab) {
 async function seesMergedPlan(tab, title) {
   await tab.go('Notes');
   await tab.click(new RegExp(`^${title}`));
-  await tab.top
+  await tab.root
     .getByRole('article')
     .filter({ hasText: /parsley.*Order compost/s })
     .waitFor();
@@ -201,13 +204,13 @@ async function seesMergedPlan(tab, title) {
 
 async function removePhone(tab) {
   await tab.go('Devices');
-  await tab.click('Remove phone');
-  await tab.fill({ 'Type “phone” to confirm': 'phon' });
-  await tab.click('Remove device');
-  await tab.seesError();
-  await tab.audit('remove-device');
-  await tab.fill({ 'Type “phone” to confirm': 'phone' });
-  await tab.click('Remove device');
+  const form = await tab.openDialog('Remove phone', 'Remove phone?');
+  await form.fill({ 'Type “phone” to confirm': 'phon' });
+  await form.click('Remove device');
+  await form.seesError();
+  await form.audit('remove-device');
+  await form.fill({ 'Type “phone” to confirm': 'phone' });
+  await form.click('Remove device');
   await tab.go('Timeline');
   await tab.sees(/Garden plan/);
   await tab.audit('timeline');
@@ -216,15 +219,15 @@ async function removePhone(tab) {
 }
 
 async function recover(tab, kit) {
-  await tab.click(/^Recover/);
-  await tab.fill({ 'Recovery words': kit.words, 'Cloud peer address': kit.peer });
-  await tab.audit('recover');
-  await tab.click('Find my data');
-  await tab.field('laptop').check();
-  assert.equal(await tab.top.getByRole('checkbox').count(), 1, 'the phone was removed');
-  await tab.fill({ 'Device name': 'new laptop' });
-  await tab.audit('recover-found');
-  await tab.click('Recover');
-  await tab.sees('Restored 12 documents');
-  await tab.click('Done');
+  const form = await tab.openDialog(/^Recover/);
+  await form.fill({ 'Recovery words': kit.words, 'Cloud peer address': kit.peer });
+  await form.audit('recover');
+  await form.click('Find my data');
+  await form.field('laptop').check();
+  assert.equal(await form.root.getByRole('checkbox').count(), 1, 'the phone was removed');
+  await form.fill({ 'Device name': 'new laptop' });
+  await form.audit('recover-found');
+  await form.click('Recover');
+  await form.sees('Restored 12 documents');
+  await form.click('Done');
 }

@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Tab } from './browser.js';
 import { buildApp, startHost } from './host.js';
-import { approve, launchFor, newPhone } from './phone.js';
+import { launchFor, linkByQrCode, newPhone } from './phone.js';
 import { Pod, folderWith, until } from './pod.js';
 
 const [LARGE = 20_000, SMALL = 200, RUNS = 7] = process.argv.slice(2).map(Number);
@@ -97,11 +97,7 @@ async function measurePhone(pod) {
   await pod.run('snapshot', 'create');
   const laptop = await Tab.open(browser, pod);
   const phone = await newPhone(scope, browser, { 'pods.test': host.port });
-  await laptop.go('Devices');
-  await laptop.click('Link a device');
-  await phone.page.goto(await laptop.scanQrCode());
-  await phone.click('Link this device', 'Link');
-  await approve(laptop, phone);
+  await linkByQrCode(laptop, phone);
   await laptop.page.close();
   // Each chunk of the index has about 1,000 notes.
   await until('the index is saved', async () => (await phone.page.evaluate(savedChunks)) > LARGE / 2000);
@@ -117,10 +113,10 @@ async function measurePhone(pod) {
   await until('the renderer has ended', () => !existsSync(`/proc/${renderer}`));
   await phone.page.goto('https://pods.test/app/#/notes');
   await phone.sees(/^Note \d/);
-  await phone.top.getByText('Reading your notes').waitFor({ state: 'detached' });
+  await phone.root.getByText('Reading your notes').waitFor({ state: 'detached' });
   await phone.fill({ 'Search notes': `Note ${LARGE - 1}` });
   await phone.click(new RegExp(`^Note ${LARGE - 1}`));
-  await phone.top.getByRole('article').waitFor();
+  await phone.root.getByRole('article').waitFor();
   await reportMemory(phone, 'restart, list, search and read');
 }
 

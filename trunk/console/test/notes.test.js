@@ -36,13 +36,15 @@ async function tick({ tab, fileHas }) {
   await tab.click(/^Shopping/);
   await tab.field('leeks').check();
   await fileHas('Shopping.md', VAULT['Shopping.md'].replace('[ ]', '[x]'));
-  for (const part of ['img[src]', 'math', '.embed p', 'a.missing']) await tab.top.locator(`article ${part}`).waitFor();
+  for (const part of ['img[src]', 'math', '.embed p', 'a.missing']) await tab.root.locator(`article ${part}`).waitFor();
   await tab.audit('notes-reader');
-  await tab.click('Stalls', 'Create note', 'Done');
+  await tab.confirm('Stalls', 'Create Stalls?', 'Create note');
+  await tab.click('Done');
   await tab.field('Links to this note').getByText('Shopping').click();
-  await tab.click('#errands', /^Shopping/, 'Edit', 'Add property');
-  await tab.fill({ Name: 'budget', Value: '20' });
-  await tab.click('Save');
+  await tab.click('#errands', /^Shopping/, 'Edit');
+  const form = await tab.openDialog('Add property');
+  await form.fill({ Name: 'budget', Value: '20' });
+  await form.click('Save');
   await fileHas('Shopping.md', 'tags: [home]\r\nbudget: 20\r\n---');
 }
 
@@ -55,9 +57,10 @@ async function rename({ tab, vault, read, fileHas }) {
   await writeFile(join(vault, 'kitchen/Stew.md'), (await read('kitchen/Stew.md')).replace('rainy', 'cold'));
   await typeAtEnd(tab, 'Add salt.');
   await until('the editor has both edits', async () => /cold.*Add salt/s.test(await editorText(tab)));
-  await tab.click('Done', 'Move to folder');
-  await tab.fill({ Folder: 'winter' });
-  await tab.click('Move');
+  await tab.click('Done');
+  const form = await tab.openDialog('Move to folder', /^Move .*Stew/);
+  await form.fill({ Folder: 'winter' });
+  await form.click('Move');
   await fileHas('winter/Stew.md', 'Add salt.');
 }
 
@@ -73,7 +76,7 @@ async function write({ tab, pod, fileHas }) {
   await keyboard.type('b');
   await keyboard.press('End');
   await keyboard.type(' [[sho');
-  await tab.top.getByRole('option', { name: 'Shopping' }).click();
+  await tab.root.getByRole('option', { name: 'Shopping' }).click();
   await tab.field('Text').evaluate((editor, svg) => {
     const clipboardData = new DataTransfer();
     clipboardData.items.add(new File([svg], 'dot.svg', { type: 'image/svg+xml' }));
@@ -81,10 +84,10 @@ async function write({ tab, pod, fileHas }) {
   }, ICON);
   await fileHas('Plan.md', '- a\n\t- **b** [[Shopping]]\n![dot.svg](attachments/');
   await tab.audit('notes-editor');
-  await tab.click(/^Remove .*dot.svg/, 'Remove');
+  await tab.confirm(/^Remove .*dot.svg/, /^Remove .*dot.svg/, 'Remove');
   await until('the link is removed', async () => !(await editorText(tab)).includes('dot.svg'));
   await tab.click('Done');
-  await tab.top.getByText('Attachments', { exact: true }).waitFor({ state: 'detached' });
+  await tab.root.getByText('Attachments', { exact: true }).waitFor({ state: 'detached' });
   assert.equal((await pod.run('data', 'query', 'notes')).documents.length, 4, 'the abandoned note was not stored');
 }
 
@@ -121,10 +124,11 @@ async function survive({ tab, pod, read, fileHas }) {
   await tab.click('Tea (my copy)');
   await tab.field('Text').getByText('lemon').waitFor();
   await typeAtEnd(tab, ', ice');
-  await tab.click('Done', 'History');
+  await tab.click('Done');
+  const history = await tab.openDialog('History');
   await fileHas('Tea (my copy).md', 'black tea\nhoney, lemon, ice');
-  await tab.top.getByText(/^Created/).click();
-  await tab.click('Restore this version');
+  await history.root.getByText(/^Created/).click();
+  await history.click('Restore this version');
   await until('the first version is back', async () => (await read('Tea (my copy).md')).endsWith('lemon'));
   assert.deepEqual(await page.evaluate(() => Object.keys(localStorage).filter((key) => key.includes('draft'))), []);
 }

@@ -49,10 +49,19 @@ export function aimCamera(laptop) {
 
 /** Types the phone's digits on the laptop, and waits for the first sync. */
 export async function approve(laptop, phone) {
-  await phone.sees('Type these digits');
-  await laptop.fill({ 'Six digits shown on the new device': await phone.top.locator('output').textContent() });
-  await laptop.click('Approve', 'Done');
+  const [offer, form] = [laptop.dialog('Link a device'), phone.dialog('Link this device')];
+  await form.sees('Type these digits');
+  await offer.fill({ 'Six digits shown on the new device': await form.root.locator('output').textContent() });
+  await offer.click('Approve', 'Done');
   await phone.sees('Your data is safe');
+}
+
+export async function linkByQrCode(laptop, phone) {
+  await laptop.go('Devices');
+  const offer = await laptop.openDialog('Link a device');
+  await phone.page.goto(await offer.scanQrCode());
+  await phone.confirm('Link this device', 'Link this device', 'Link');
+  await approve(laptop, phone);
 }
 
 /** Closes the app and starts it again at its address. */

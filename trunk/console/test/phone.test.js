@@ -24,7 +24,7 @@ test('the phone app works from console_url', { skip: skip || skipHttps }, async 
   await pod.run('init', '--name', 'Ana');
   await pod.run('import', 'markdown', VAULT, '--yes');
   if (LONG) await quarantineOneChange(t, pod);
-  await pod.run('peer', 'add', host.invitation);
+  await pod.addHost(host.invitation);
   await pod.run('snapshot', 'create');
   const [browser, site] = [await launchFor(t, host), await staticSite(t, host)];
   const laptop = await Tab.open(browser, pod);
@@ -88,10 +88,10 @@ async function reviewQuarantine({ phone, pod }) {
   await phone.sees('1 change from removed devices');
   await phone.click('Review');
   await phone.sees('1 change from tablet');
-  await phone.click('Review');
-  await phone.sees('written offline');
-  await phone.audit('phone-quarantine');
-  await phone.click('Accept changes', 'Done');
+  const review = await phone.openDialog('Review', 'Changes from tablet');
+  await review.sees('written offline');
+  await review.audit('phone-quarantine');
+  await review.click('Accept changes', 'Done');
   await until('the laptop has the change', () => pod.run('data', 'get', 'plans/late').catch(() => false));
 }
 
@@ -99,40 +99,42 @@ async function linkByCamera({ laptop, phone }) {
   await phone.page.goto(APP);
   await phone.audit('phone-welcome');
   await laptop.go('Devices');
-  await laptop.click('Link a device');
-  await laptop.sees('The phone app comes from static.test');
-  assert.ok((await laptop.scanQrCode()).startsWith(`${APP}#link=`));
+  const offer = await laptop.openDialog('Link a device');
+  await offer.sees('The phone app comes from static.test');
+  assert.ok((await offer.scanQrCode()).startsWith(`${APP}#link=`));
   await aimCamera(laptop);
-  await phone.click('Scan the code', 'Link');
+  await phone.confirm('Scan the code', 'Link this device', 'Link');
   await approve(laptop, phone);
 }
 
 async function useSpaces({ phone, pod }) {
-  const openTab = (name) => phone.top.locator('.tabs').getByRole('button', { name }).click();
+  const openTab = (name) => phone.root.locator('.tabs').getByRole('button', { name }).click();
   await pod.run('space', 'create', 'Trip');
   await pod.run('data', 'set', 'plans/food', 'text=Pizza', '--space', 'Trip');
   const ops = JSON.stringify([{ op: 'set', path: 'plans/food', fields: { text: 'Chips' } }]);
   const file = join(await folderWith('proposal', { 'ops.json': ops }), 'ops.json');
   await pod.run('proposal', 'create', file, '--title', 'Cheaper', '--space', 'Trip');
   await phone.go('Spaces');
-  await phone.click(/^Trip/, 'Invite', 'Create invite');
-  assert.ok((await phone.field('Invite link').inputValue()).startsWith(`${APP}#`));
-  await phone.click('Done');
+  await phone.click(/^Trip/);
+  const invite = await phone.openDialog('Invite', 'Invite to Trip');
+  await invite.click('Create invite');
+  assert.ok((await invite.field('Invite link').inputValue()).startsWith(`${APP}#`));
+  await invite.click('Done');
   await phone.audit('phone-space');
   await openTab('Proposals');
-  await phone.click('Review Cheaper', /^Accept/);
+  await phone.confirm('Review Cheaper', 'Cheaper', /^Accept/);
   await phone.sees('Accepted by Ana');
   await openTab('Data');
   await phone.click('Open plans');
   await phone.sees('Chips');
-  await phone.click('Share');
-  await phone.field('Collection').selectOption('Personal / plans');
-  await phone.field('What to share').selectOption({ value: 'plans' });
-  await phone.click('Share');
+  const form = await phone.openDialog('Share', 'Share with Trip');
+  await form.field('Collection').selectOption('Personal / plans');
+  await form.field('What to share').selectOption({ value: 'plans' });
+  await form.click('Share');
   await phone.control('Stop sharing all plans').waitFor();
   await phone.audit('phone-binding');
   await until('the space has the document', () => pod.run('data', 'get', 'plans/late', '--space', 'Trip').catch(() => false));
-  await phone.click('Stop sharing all plans', 'Stop sharing');
+  await phone.confirm('Stop sharing all plans', 'Stop sharing all plans?', 'Stop sharing');
   await phone.sees('Members can work on');
   await until('the laptop has unbound it', async () => (await pod.run('space', 'bindings')).bindings.length === 0);
   await until('the private copy is merged', () => pod.run('data', 'get', 'plans/food').catch(() => false));
@@ -150,7 +152,7 @@ async function browse({ phone }) {
   await phone.fill({ 'Search notes': 'radish' });
   await phone.control(/^Welcome/).waitFor({ state: 'detached' });
   await phone.click(/^Garden plan/);
-  await phone.top.locator('article img[src]').waitFor();
+  await phone.root.locator('article img[src]').waitFor();
   await phone.audit('phone-note');
   await phone.go('Data');
   await phone.audit('phone-data');
@@ -162,10 +164,12 @@ async function editAndRestore({ phone }) {
   await phone.go('Notes');
   await phone.click('New note');
   await phone.fill({ Text: 'Buy beans.', Title: 'Seeds' });
-  await phone.click('Done', 'History');
-  await phone.top.locator('ins', { hasText: 'Seeds' }).waitFor();
-  await phone.audit('phone-history');
-  await phone.click('Close', 'Delete note', 'Delete');
+  await phone.click('Done');
+  const history = await phone.openDialog('History');
+  await history.root.locator('ins', { hasText: 'Seeds' }).waitFor();
+  await history.audit('phone-history');
+  await history.click('Close');
+  await phone.confirm('Delete note', /^Delete .*Seeds/, 'Delete');
   await phone.go('Trash');
   await phone.sees('Seeds');
   await phone.audit('phone-deleted');
@@ -208,18 +212,18 @@ async function readMarkup({ phone, pod }) {
 async function relinkAndErase({ laptop, phone, pod }) {
   await pod.run('device', 'lost', 'Phone', '--confirm', 'Phone');
   await aimCamera(laptop);
-  await phone.click('Link again');
-  await phone.audit('phone-scanner');
-  await phone.click('Type the code instead');
-  await phone.audit('phone-type-code');
-  await laptop.click('Link a device');
-  await phone.fill({ 'Linking code': await laptop.top.locator('output').textContent(), 'Cloud peer': 'pods.test' });
-  await phone.click('Link');
+  const scanner = await phone.openDialog('Link again', 'Scan the code');
+  await scanner.audit('phone-scanner');
+  const form = await scanner.openDialog('Type the code instead', 'Link this device');
+  await form.audit('phone-type-code');
+  const offer = await laptop.openDialog('Link a device');
+  await form.fill({ 'Linking code': await offer.root.locator('output').textContent(), 'Cloud peer': 'pods.test' });
+  await form.click('Link');
   await approve(laptop, phone);
   await phone.go('Settings');
-  await phone.click('Erase this device');
-  await phone.audit('phone-erase');
-  await phone.click('Erase');
+  const question = await phone.openDialog('Erase this device', 'Erase this device?');
+  await question.audit('phone-erase');
+  await question.click('Erase');
   await phone.sees('Welcome to Rhizome');
   assert.deepEqual(await phone.page.evaluate(() => indexedDB.databases()), []);
 }

@@ -2,20 +2,22 @@
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { ask } from '../../../sdk/js/test/support/api.js';
+import { settled, spaceSettled } from '../../../sdk/js/test/support/barrier.js';
+import { captureLog } from '../../../sdk/js/test/support/logs.js';
+import { TIMEOUT_MS, until } from '../../../sdk/js/test/support/wait.js';
 
 export const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 export const PROGRAM =
   process.env.RHIZOME_PROGRAM ?? resolve(ROOT, process.env.CARGO_TARGET_DIR ?? 'target', 'debug/rhizome');
 
-/** Only reached on failure. Generous, because CI machines are loaded. */
-export const TIMEOUT_MS = Number(process.env.RHIZOME_TEST_TIMEOUT_MS ?? 120_000);
+export { TIMEOUT_MS, until };
 
 const scratch = mkdtempSync(join(tmpdir(), 'rhizome-console-'));
 const running = new Set();
@@ -34,12 +36,6 @@ export async function folderWith(name, files = {}) {
     await writeFile(join(folder, path), content);
   }
   return folder;
-}
-
-export async function until(what, condition) {
-  for (const deadline = Date.now() + TIMEOUT_MS; !(await condition()); await pause(100)) {
-    if (Date.now() > deadline) throw new Error(`timed out waiting until ${what}`);
-  }
 }
 
 export class Pod {
@@ -71,13 +67,12 @@ export class Pod {
       stdio: ['ignore', 'ignore', 'pipe'],
       env: { ...process.env, ...(this.home && { HOME: this.home }) },
     });
-    let log = '';
-    child.stderr.on('data', (text) => (log += text));
+    const log = captureLog(this.dir, child);
     running.add((this.child = child));
     child.once('exit', () => running.delete(child));
     await until('the pod responds', () => {
-      if (!running.has(child)) throw new Error(`the pod exited: ${log}`);
-      return existsSync(join(this.dir, 'run')) && this.run('status').catch(() => false);
+      if (!running.has(child)) throw new Error(`the pod exited: ${log()}`);
+      return this.ask('status').catch(() => false);
     });
   }
 
@@ -96,6 +91,24 @@ export class Pod {
   /** Runs a command and returns the data of its result. */
   async run(...args) {
     return JSON.parse((await this.output(args)).trim().split('\n').at(-1)).data;
+  }
+
+  /** Calls the local API, which costs less than a command. */
+  ask(method, body = {}) {
+    return ask(this.dir, method, body);
+  }
+
+  /** Adds a cloud peer, and waits until it votes and has everything. */
+  async addHost(invitation, ...flags) {
+    const added = await this.run('peer', 'add', invitation, ...flags);
+    await settled(this);
+    return added;
+  }
+
+  /** Joins a space of the pod `owner`, and waits until both agree on it. */
+  async joinSpace(owner, space) {
+    await this.run('space', 'join', (await owner.run('space', 'invite', space)).link);
+    await spaceSettled(space, owner, this);
   }
 
   async link() {

@@ -9,11 +9,12 @@ test('a removed device links again, and its offline change is reviewed', { skip 
   const [first, second] = await Promise.all([Pod.withIdentity(t), Pod.empty(t)]);
   const [laptop, tablet] = [await Tab.open(browser, first), await Tab.open(browser, second, PHONE)];
   await linkByWords(laptop, tablet);
-  await laptop.click('Test tablet');
-  await laptop.top.locator('.notice.good').first().waitFor();
-  await laptop.click('Done', 'Rename tablet');
-  await laptop.fill({ 'Device name': 'old tablet' });
-  await laptop.click('Rename');
+  const check = await laptop.openDialog('Test tablet', 'Connection to tablet');
+  await check.root.locator('.notice.good').first().waitFor();
+  await check.click('Done');
+  const form = await laptop.openDialog('Rename tablet', 'Rename device');
+  await form.fill({ 'Device name': 'old tablet' });
+  await form.click('Rename');
   await tablet.sees('old tablet');
   await first.stop();
   await second.run('data', 'set', 'notes/late', 'body=written offline');
@@ -26,29 +27,29 @@ test('a removed device links again, and its offline change is reviewed', { skip 
   await tablet.audit('home-removed');
   await linkByWords(laptop, tablet);
   await laptop.go('Conflicts');
-  await laptop.click('Review');
-  await laptop.sees('written offline');
-  await laptop.audit('quarantine');
-  await laptop.click('Accept changes', 'Done');
+  const review = await laptop.openDialog('Review', /^Changes from/);
+  await review.sees('written offline');
+  await review.audit('quarantine');
+  await review.click('Accept changes', 'Done');
   await laptop.go('Notes');
   await laptop.sees('written offline');
 });
 
 async function linkByWords(laptop, tablet) {
   await laptop.go('Devices');
-  await laptop.click('Link a device');
-  await tablet.click(/^Link (again|to my other device)/);
-  await tablet.fill({
-    'Linking code': await laptop.top.locator('output').textContent(),
-    Address: await laptop.top.getByRole('definition').first().textContent(),
+  const offer = await laptop.openDialog('Link a device');
+  const form = await tablet.openDialog(/^Link (again|to my other device)/, 'Link to my other device');
+  await form.fill({
+    'Linking code': await offer.root.locator('output').textContent(),
+    Address: await offer.root.getByRole('definition').first().textContent(),
     'Device name': 'tablet',
   });
-  await tablet.audit('join');
-  await tablet.click('Link');
-  await laptop.fill({
-    'Six digits shown on the new device': await tablet.top.locator('output').textContent(),
+  await form.audit('join');
+  await form.click('Link');
+  await offer.fill({
+    'Six digits shown on the new device': await form.root.locator('output').textContent(),
   });
-  await laptop.audit('link-approve');
-  await laptop.click('Approve', 'Done');
-  await tablet.click('Done');
+  await offer.audit('link-approve');
+  await offer.click('Approve', 'Done');
+  await form.click('Done');
 }

@@ -31,10 +31,10 @@ async function search(tab) {
   await tab.page.keyboard.press('Control+k');
   await tab.field('Search everything').waitFor();
   await tab.page.keyboard.type('radish');
-  await tab.top.locator('.results:not([aria-busy]) mark').first().waitFor();
+  await tab.root.locator('.results:not([aria-busy]) mark').first().waitFor();
   await tab.audit('search');
   await tab.page.keyboard.press('Enter');
-  await tab.top.getByRole('article').getByText('Boil water.').waitFor();
+  await tab.root.getByRole('article').getByText('Boil water.').waitFor();
   await tab.page.goBack();
   assert.equal(await tab.field('Search everything').inputValue(), 'radish');
   await tab.fill({ 'Search everything': 'radsh' });
@@ -71,7 +71,7 @@ async function restart(t, tab, pod) {
   assert.equal((await fetch(`${origin}/session`, { method: 'POST' })).status, 410);
   await tab.click('Done');
   await tab.page.waitForURL((url) => url.origin !== origin);
-  await tab.top.getByRole('article').getByText(TYPED).waitFor();
+  await tab.root.getByRole('article').getByText(TYPED).waitFor();
   assert.deepEqual(tab.errors, []);
 }
 

@@ -177,7 +177,8 @@ test('script-bearing content stays text, and another site cannot use the console
   const { page } = tab;
   await tab.go('Import');
   await tab.choose('Choose a folder', vault);
-  await tab.click('Import 1 document', 'notes', /^<img src=x/);
+  await tab.dialog('Import vault').click('Import 1 document', 'notes');
+  await tab.click(/^<img src=x/);
   const article = page.getByRole('article');
   await article.getByText(script).waitFor();
   assert.deepEqual(await article.getByRole('link').allTextContents(), [`${site}/frame`, 'tracker', 'page']);
@@ -187,8 +188,8 @@ test('script-bearing content stays text, and another site cannot use the console
   await tab.go('Data');
   await tab.click(/^<img src=x/);
   await page.getByRole('cell', { name: script }).click();
-  await tab.click('History');
-  await tab.sees(script);
+  await tab.dialog(`${markup}/${markup}`).click('History');
+  await tab.dialog(`${markup}/${markup}`).sees(script);
   assert.equal(await page.locator('body :is(script, iframe, [onerror])').count(), 0);
   assert.deepEqual([await page.evaluate(() => globalThis.ran), requests, tab.errors], [undefined, [], []]);
 

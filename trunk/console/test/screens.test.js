@@ -28,9 +28,11 @@ async function table(tab, pod) {
   );
   await tab.go('Import');
   await tab.choose('Choose files', file);
-  await tab.click('Import 120 documents', 'plants', 'bed no.');
-  await tab.top.locator('[aria-sort=ascending]').waitFor();
-  const names = tab.top.getByRole('cell', { name: /^Plant / });
+  const preview = tab.dialog('Import plants.csv');
+  await preview.click('Import 120 documents', 'plants');
+  await tab.click('bed no.');
+  await tab.root.locator('[aria-sort=ascending]').waitFor();
+  const names = tab.root.getByRole('cell', { name: /^Plant / });
   const seen = await names.allTextContents();
   for (const range of ['51–100', '101–120']) {
     await tab.click('Next');
@@ -38,10 +40,10 @@ async function table(tab, pod) {
     seen.push(...(await names.allTextContents()));
   }
   assert.equal(new Set(seen).size, 120, 'pages neither skip nor repeat rows with equal values');
-  await tab.click('Filter');
-  await tab.fill({ Field: 'id', Value: '111' });
-  await tab.field('Condition').selectOption('is more than');
-  await tab.click('Apply');
+  const filter = await tab.openDialog('Filter', 'Add a filter');
+  await filter.fill({ Field: 'id', Value: '111' });
+  await filter.field('Condition').selectOption('is more than');
+  await filter.click('Apply');
   await until('eight rows match', async () => (await names.count()) === 8);
   await tab.audit('data');
   await tab.fill({ 'Search this collection': 'plant 77' });
@@ -50,8 +52,9 @@ async function table(tab, pod) {
   await tab.go('Import');
   await tab.audit('import');
   await tab.choose('Choose files', file);
-  await tab.sees('Everything is already here');
-  await tab.click('Close', 'Undo plants.csv', 'Undo import');
+  await preview.sees('Everything is already here');
+  await preview.click('Close');
+  await tab.confirm('Undo plants.csv', 'Undo the import of plants.csv?', 'Undo import');
   await tab.sees('Undone');
   assert.equal((await pod.run('status')).storage.documents, 0);
 }
@@ -62,38 +65,44 @@ async function documents(tab, pod) {
   const stored = () => pod.output(['data', 'get', 'todos/1', '--app', 'org.example.todo']);
   await pod.run('data', 'set', 'todos/1', original, '--app', 'org.example.todo');
   await tab.go('Data');
-  await tab.click(/^todos/, '1');
-  const sizes = await tab.field('sizes').inputValue();
-  await tab.fill({ title: 'Buy soy milk', 'a.b': 'edited', sizes: '[' });
-  await tab.click('Save changes');
-  await tab.seesError();
-  await tab.audit('document');
-  await tab.fill({ sizes: sizes.replace('[', '[7,') });
-  await tab.click('Remove field done', 'Save changes', '1', 'History');
+  await tab.click(/^todos/);
+  const drawer = await tab.openDialog('1', /^Buy \w+ milk$/);
+  const sizes = await drawer.field('sizes').inputValue();
+  await drawer.fill({ title: 'Buy soy milk', 'a.b': 'edited', sizes: '[' });
+  await drawer.click('Save changes');
+  await drawer.seesError();
+  await drawer.audit('document');
+  await drawer.fill({ sizes: sizes.replace('[', '[7,') });
+  await drawer.click('Remove field done', 'Save changes');
+  await tab.click('1');
+  await drawer.click('History');
   assert.ok(
     (await stored()).includes(
       '{"a.b":"edited","big":9007199254740993,"sizes":[7,1.0,9007199254740993],"title":"Buy soy milk"}',
     ),
   );
-  assert.equal(await tab.top.locator('del').first().textContent(), 'oat');
-  assert.equal(await tab.top.locator('ins').first().textContent(), 'soy');
-  await tab.audit('history');
-  await tab.top.getByText(/^Created on/).click();
-  await tab.click('Restore this version', '1', 'Delete', 'Delete');
+  assert.equal(await drawer.root.locator('del').first().textContent(), 'oat');
+  assert.equal(await drawer.root.locator('ins').first().textContent(), 'soy');
+  await drawer.audit('history');
+  await drawer.root.getByText(/^Created on/).click();
+  await drawer.click('Restore this version');
+  await tab.click('1');
+  await drawer.confirm('Delete', /^Delete Buy/, 'Delete');
   await tab.sees('No documents found');
   await tab.click('Deleted', /^Restore/);
   await tab.sees('Nothing deleted');
   assert.ok((await stored()).includes(original));
 
   await tab.page.goBack();
-  await tab.click('New document', 'Add a field');
-  await tab.fill({ 'Field name': 'title' });
-  await tab.click('Add');
-  await tab.fill({ ID: '1', title: 'Water the beans' });
-  await tab.click('Create');
-  await tab.seesError();
-  await tab.fill({ ID: '2' });
-  await tab.click('Create');
+  const form = await tab.openDialog('New document');
+  const field = await form.openDialog('Add a field');
+  await field.fill({ 'Field name': 'title' });
+  await field.click('Add');
+  await form.fill({ ID: '1', title: 'Water the beans' });
+  await form.click('Create');
+  await form.seesError();
+  await form.fill({ ID: '2' });
+  await form.click('Create');
   await tab.sees('Water the beans');
   await tab.sees('Buy oat milk');
 }
@@ -101,19 +110,20 @@ async function documents(tab, pod) {
 /** Restores a document from a later page of the trash, and then from its open form. */
 async function deleted(tab, pod) {
   await tab.go('Trash');
-  const rows = tab.top.getByRole('button', { name: /^Restore/ });
+  const rows = tab.root.getByRole('button', { name: /^Restore/ });
   await tab.click('Show more', 'Show more', 'Restore Oldest');
   await tab.control('Restore Oldest').waitFor({ state: 'detached' });
   assert.equal(await rows.count(), 120);
 
   await tab.go('Data');
-  await tab.click(/^plans/, 'old');
-  await tab.fill({ body: 'a\nb\nc' });
+  await tab.click(/^plans/);
+  const drawer = await tab.openDialog('old', 'Oldest');
+  await drawer.fill({ body: 'a\nb\nc' });
   await pod.run('data', 'delete', 'plans/old');
-  await tab.click('Save changes');
-  await tab.sees('was deleted since you opened it');
-  await tab.field('Bring it back').check();
-  await tab.click('Save changes');
+  await drawer.click('Save changes');
+  await drawer.sees('was deleted since you opened it');
+  await drawer.field('Bring it back').check();
+  await drawer.click('Save changes');
   await tab.go('Home');
   const { fields } = (await pod.run('data', 'get', 'plans/old')).document;
   assert.deepEqual(fields, { title: 'Oldest', body: 'a\r\nb\r\nc' });
@@ -129,42 +139,45 @@ async function notes(tab, pod) {
   // Leaving the editor saves too.
   await tab.go('Home');
   await tab.click(/^Seeds/);
-  await tab.top.getByRole('article').getByText('beans and peas').waitFor();
-  await tab.top.locator('article img[src]').waitFor();
+  await tab.root.getByRole('article').getByText('beans and peas').waitFor();
+  await tab.root.locator('article img[src]').waitFor();
   assert.deepEqual(await readFile(await tab.download('Download garden.svg')), await readFile(PICTURE));
 
   await pod.run('data', 'set', 'notes/bare', 'title=Only a title');
   await tab.click(/^Only a title/);
-  await tab.top.getByRole('heading', { name: 'Only a title' }).waitFor();
+  await tab.root.getByRole('heading', { name: 'Only a title' }).waitFor();
   await tab.click('Edit');
   await tab.fill({ Text: 'See [[Seeds]]' });
-  await tab.click('Done', 'History');
-  assert.equal(await tab.top.locator('ins').textContent(), 'See [[Seeds]]');
-  await tab.click('Close', 'Seeds');
-  await tab.seesImage(tab.top.locator('article img'));
+  await tab.click('Done');
+  const history = await tab.openDialog('History');
+  assert.equal(await history.root.locator('ins').textContent(), 'See [[Seeds]]');
+  await history.click('Close');
+  await tab.click('Seeds');
+  await tab.seesImage(tab.root.locator('article img'));
 
   // A picture that could not be read appears later, although no document changes.
   await tab.page.route('**/file.save', (route) => route.abort(), { times: 2 });
   await tab.page.reload();
-  await tab.seesImage(tab.top.locator('article img'));
+  await tab.seesImage(tab.root.locator('article img'));
 }
 
 async function apps(tab) {
   await tab.go('Apps');
-  await tab.click('Connect an app', 'With a token');
-  await tab.fill({ 'App name': 'org.example.todo', Collections: 'todos' });
-  await tab.audit('connect-app');
-  await tab.click('Create token');
+  const form = await tab.openDialog('Connect an app');
+  await form.click('With a token');
+  await form.fill({ 'App name': 'org.example.todo', Collections: 'todos' });
+  await form.audit('connect-app');
+  await form.click('Create token');
   const headers = {
-    authorization: `Bearer ${await tab.top.locator('output').textContent()}`,
+    authorization: `Bearer ${await form.root.locator('output').textContent()}`,
     'content-type': 'application/json',
   };
-  const address = await tab.top.getByRole('definition').textContent();
+  const address = await form.root.getByRole('definition').textContent();
   const may = async (method) =>
     (await fetch(new URL(`/v1/${method}`, address), { method: 'POST', headers, body: '{"path":"todos/1"}' }))
       .ok;
   assert.deepEqual([await may('data.get'), await may('data.delete')], [true, false]);
-  await tab.click('Done');
+  await form.click('Done');
   await tab.sees('reads todos');
   const schema = (app, name) => ({ app, revision: 1, collections: { [name]: { title: 'text' } } });
   const lens = { to: schema('org.example.kanban', 'cards'), ops: [{ rename: ['todos', 'cards'] }] };
@@ -174,40 +187,42 @@ async function apps(tab) {
   await tab.sees('org.example.todo is set up to show title as todos');
   await tab.sees('org.example.todo can read it');
   await tab.audit('apps');
-  await tab.click('Revoke org.example.todo', 'Revoke access');
+  await tab.confirm('Revoke org.example.todo', 'Revoke org.example.todo?', 'Revoke access');
   await tab.sees('No apps connected');
   assert.equal(await may('data.get'), false);
 
   await tab.click('Connect an app');
-  await tab.fill({ 'Code shown by the app': '123456' });
-  await tab.click('Continue');
+  await form.fill({ 'Code shown by the app': '123456' });
+  await form.click('Continue');
   const app = new WebSocket(new URL('/v1/consent', address.replace('http', 'ws')));
   app.onopen = () => app.send(JSON.stringify({ app: 'org.example.diary', write: ['days'], code: '123456' }));
-  const [consent] = await Promise.all([tab.page.context().waitForEvent('page'), tab.click('Review request')]);
+  const [consent] = await Promise.all([tab.page.context().waitForEvent('page'), form.click('Review request')]);
   await consent.getByRole('button', { name: /^Allow/ }).click();
   await tab.page.getByRole('main').getByText('org.example.diary', { exact: true }).waitFor();
   await consent.close();
-  await tab.click('Done');
+  await form.click('Done');
   app.close();
 }
 
 async function identities(tab) {
   await tab.go('Settings');
-  await tab.click(/^Start new/);
-  await tab.fill({ 'Identity name': 'Work' });
-  await tab.click('Create identity');
+  const form = await tab.openDialog(/^Start new/);
+  await form.fill({ 'Identity name': 'Work' });
+  await form.click('Create identity');
   await tab.go('Notes');
   await tab.sees('No notes yet');
   await tab.go('Settings');
   await tab.click('Switch to Ana');
   await tab.control('Switch to Work').waitFor();
   await tab.audit('settings');
-  await tab.click('Run health check');
-  await tab.sees(/^OK$/);
-  await tab.audit('health');
-  await tab.click('Done', 'Verify and repair', 'Start');
-  await tab.sees('No damage found');
-  await tab.click('Done');
+  const health = await tab.openDialog('Run health check', 'Health check');
+  await health.sees(/^OK$/);
+  await health.audit('health');
+  await health.click('Done');
+  const repair = await tab.openDialog('Verify and repair');
+  await repair.click('Start');
+  await repair.sees('No damage found');
+  await repair.click('Done');
 }
 
 async function folders(tab, pod) {
@@ -217,7 +232,7 @@ async function folders(tab, pod) {
   await tab.sees('Synced folders');
   await tab.sees(/^Letters$/);
   await tab.sees(/^notes$/);
-  assert.equal(await tab.top.getByText('org.rhizome.files').count(), 0);
+  assert.equal(await tab.root.getByText('org.rhizome.files').count(), 0);
 }
 
 async function backup(tab, pod, t) {
@@ -226,11 +241,12 @@ async function backup(tab, pod, t) {
   const zip = await readFile(await tab.download('Download export'), 'latin1');
   assert.match(zip, /^PK.*documents\.jsonl/s);
   assert.match(zip, /Seeds\.md/);
-  await tab.click('Done');
+  await tab.dialog('Download export').click('Done');
   const file = await tab.download('Download backup');
-  await tab.sees('Save your recovery kit too');
-  await tab.click('Done', 'Show kit');
-  const words = (await readFile(await tab.download('Save as file'), 'utf8')).split('\n')[2];
+  await tab.dialog('Download backup').sees('Save your recovery kit too');
+  await tab.dialog('Download backup').click('Done');
+  const kit = await tab.openDialog('Show kit', 'Rhizome recovery kit');
+  const words = (await readFile(await kit.download('Save as file'), 'utf8')).split('\n')[2];
   await until(
     'no temporary file is left',
     async () => (await readdir(join(pod.dir, 'run/console'))).length === 0,
@@ -239,12 +255,13 @@ async function backup(tab, pod, t) {
   const restored = await Pod.empty(t);
   await pod.stop();
   await tab.signIn(restored);
-  await tab.click(/^Recover/, 'From a backup');
-  await tab.fill({ 'Recovery words': words });
-  await tab.field('Backup file').setInputFiles(file);
-  await tab.click('Find my data');
-  await tab.top.getByRole('checkbox').check();
-  await tab.click('Recover', 'Done');
+  const form = await tab.openDialog(/^Recover/);
+  await form.click('From a backup');
+  await form.fill({ 'Recovery words': words });
+  await form.field('Backup file').setInputFiles(file);
+  await form.click('Find my data');
+  await form.root.getByRole('checkbox').check();
+  await form.click('Recover', 'Done');
   await tab.go('Notes');
   await tab.click(/^Seeds/, 'Edit');
 

@@ -7,14 +7,14 @@ import { test } from 'node:test';
 import { Tab, skip } from './browser.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { editorText, typeAtEnd } from './notes.js';
-import { approve, launchFor, newPhone } from './phone.js';
+import { launchFor, linkByQrCode, newPhone } from './phone.js';
 import { Pod, folderWith, until } from './pod.js';
 import { LONG, runSteps } from './steps.js';
 
 const TRIP = ['--space', 'Trip'];
 
 const read = (pod, path) => pod.run('data', 'get', path, ...TRIP).then(({ document }) => document.fields, () => ({}));
-const openTab = (tab, name) => tab.top.locator('.tabs').getByRole('button', { name }).click();
+const openTab = (tab, name) => tab.root.locator('.tabs').getByRole('button', { name }).click();
 const append = async (tab, label, text) => tab.fill({ [label]: (await tab.field(label).inputValue()) + text });
 
 /** Waits for text in the list or table behind an editor, which shows that a change has arrived. */
@@ -22,18 +22,14 @@ const receives = (tab, text) => tab.page.locator('td, .item').getByText(text).fi
 
 test('shared documents are neither overwritten nor overlooked', { skip: skip || skipHttps }, async (t) => {
   const [host, ana, ben] = [await startHost(t, await buildApp()), await Pod.withIdentity(t), await Pod.withIdentity(t, 'Ben')];
-  await ana.run('peer', 'add', host.invitation);
+  await ana.addHost(host.invitation);
   await ana.run('space', 'create', 'Trip');
   await ana.run('data', 'set', 'notes/list', JSON.stringify({ title: 'Shopping list', body: 'tea\n', people: 2 }));
   await ana.run('space', 'bind', 'Trip', 'notes/list');
-  await ben.run('space', 'join', (await ana.run('space', 'invite', 'Trip')).link);
+  await ben.joinSpace(ana, 'Trip');
   const browser = await launchFor(t, host);
   const [laptop, phone] = [await Tab.open(browser, ana), await newPhone(t, browser, { 'pods.test': host.port })];
-  await laptop.go('Devices');
-  await laptop.click('Link a device');
-  await phone.page.goto(await laptop.scanQrCode());
-  await phone.click('Link this device', 'Link');
-  await approve(laptop, phone);
+  await linkByQrCode(laptop, phone);
   const world = { host, ana, ben, laptop, phone };
   await runSteps(t, [saveForms, saveNotes, conflictOffline, unavailableSpace, recover], world, t);
 });
@@ -43,8 +39,10 @@ async function openForm(tab) {
   await tab.go('Spaces');
   await tab.click(/^Trip/);
   await openTab(tab, 'Data');
-  await tab.click('Open notes', 'list');
-  await tab.field('body').waitFor();
+  await tab.click('Open notes');
+  const form = await tab.openDialog('list', 'Shopping list');
+  await form.field('body').waitFor();
+  return form;
 }
 
 async function openEditor(tab, title) {
@@ -54,27 +52,27 @@ async function openEditor(tab, title) {
 }
 
 async function saveForms({ ben, laptop, phone }) {
-  await openForm(phone);
+  const phoneForm = await openForm(phone);
   await openEditor(laptop, /^Shopping list/);
   await typeAtEnd(laptop, 'eggs');
   await receives(phone, 'eggs');
-  await append(phone, 'body', 'rice');
-  await phone.click('Save changes');
+  await append(phoneForm, 'body', 'rice');
+  await phoneForm.click('Save changes');
   await until('both lines arrive', async () => (await read(ben, 'notes/list')).body === 'tea\neggs\nrice');
   await laptop.field('Text').press('Control+Home');
   await laptop.page.keyboard.type('green ');
   await laptop.click('Done');
   await laptop.sees(/green tea\s*eggs\s*rice/);
 
-  await openForm(laptop);
+  const form = await openForm(laptop);
   await ben.run('data', 'update', 'notes/list', 'people=31', ...TRIP);
   await receives(laptop, '31');
-  await laptop.fill({ people: '4' });
-  await laptop.control('Save changes').dblclick({ delay: 100 });
-  await laptop.top.getByRole('alert').getByText('31').waitFor();
-  await laptop.audit('form-collision');
-  await laptop.field('Replace them with mine').check();
-  await laptop.click('Save changes');
+  await form.fill({ people: '4' });
+  await form.control('Save changes').dblclick({ delay: 100 });
+  await form.root.getByRole('alert').getByText('31').waitFor();
+  await form.audit('form-collision');
+  await form.field('Replace them with mine').check();
+  await form.click('Save changes');
   await until('the second save replaces it', async () => (await read(ben, 'notes/list')).people === 4);
 }
 
@@ -105,11 +103,11 @@ async function saveNotes({ ana, laptop, phone }) {
 }
 
 async function conflictOffline({ host, ana, laptop, phone }) {
-  await openForm(phone);
+  const form = await openForm(phone);
   await host.stop();
   await ana.run('data', 'update', 'notes/list', 'people=5');
-  await phone.fill({ people: '6' });
-  await phone.click('Save changes');
+  await form.fill({ people: '6' });
+  await form.click('Save changes');
   await phone.go('Home');
   await phone.sees('Space Trip has 1 change saved only here');
   await phone.audit('phone-space-unsent');
@@ -119,7 +117,7 @@ async function conflictOffline({ host, ana, laptop, phone }) {
     await tab.sees('1 document with conflicting edits');
     await tab.click('Resolve');
     await tab.sees('Keep current');
-    assert.equal(await tab.top.getByRole('heading', { name: 'People' }).count(), 1);
+    assert.equal(await tab.root.getByRole('heading', { name: 'People' }).count(), 1);
   }
   await laptop.audit('space-conflict');
   await phone.click('Keep current');
@@ -156,8 +154,8 @@ async function unavailableSpace({ ana, laptop, phone }) {
 }
 
 async function recover({ host, ana, laptop }, t) {
-  await laptop.click('Show kit');
-  const words = (await readFile(await laptop.download('Save as file'), 'utf8')).split('\n')[2];
+  const kit = await laptop.openDialog('Show kit', 'Rhizome recovery kit');
+  const words = (await readFile(await kit.download('Save as file'), 'utf8')).split('\n')[2];
   const [file, trip] = [join(await folderWith('backup'), 'b.car'), await ana.run('space', 'show', 'Trip')];
   await ana.run('backup', 'create', file);
   await Promise.all([ana.stop(), host.stop()]);
@@ -165,17 +163,18 @@ async function recover({ host, ana, laptop }, t) {
   // An isolated pod's dials fail at once. Otherwise three of them time out, one after another.
   if (!LONG) await writeFile(join(pod.dir, 'isolated'), '');
   await laptop.signIn(pod);
-  await laptop.click(/^Recover/, 'From a backup');
-  await laptop.fill({ 'Recovery words': words });
-  await laptop.field('Backup file').setInputFiles(file);
-  await laptop.field('Space files').setInputFiles(`${file}.spaces/${trip.id}.car`);
-  await laptop.click('Find my data');
-  await laptop.fill({ 'Device name': 'new laptop' });
-  await laptop.click('Recover');
-  await laptop.sees('Space Trip is restored read-only');
-  await laptop.sees('Space Band is missing');
-  await laptop.audit('recovered-spaces');
-  await laptop.click('Done');
+  const form = await laptop.openDialog(/^Recover/);
+  await form.click('From a backup');
+  await form.fill({ 'Recovery words': words });
+  await form.field('Backup file').setInputFiles(file);
+  await form.field('Space files').setInputFiles(`${file}.spaces/${trip.id}.car`);
+  await form.click('Find my data');
+  await form.fill({ 'Device name': 'new laptop' });
+  await form.click('Recover');
+  await form.sees('Space Trip is restored read-only');
+  await form.sees('Space Band is missing');
+  await form.audit('recovered-spaces');
+  await form.click('Done');
   await searchWithout(laptop, 'Band', /^Set list/);
   await laptop.click(/^Shopping list/);
   await laptop.sees('black tea');

@@ -22,15 +22,15 @@ const VAULT = {
   'Receipts/scan.bin': randomBytes(1_100_000),
 };
 
-const open = (tab, name) => tab.top.getByRole('main').getByRole('link', { name }).first().click();
+const open = (tab, name) => tab.root.getByRole('main').getByRole('link', { name }).first().click();
 const typed = (tab, text) => until(text, async () => (await editorText(tab)).includes(text));
-const seesPicture = (tab, index) => tab.seesImage(tab.top.locator('article img[src]').nth(index));
+const seesPicture = (tab, index) => tab.seesImage(tab.root.locator('article img[src]').nth(index));
 
 test('a note is shared with a person who has only a phone', { skip: skip || skipHttps }, async (t) => {
   const vault = await folderWith('Vault', VAULT);
   await answerFolderDialog(vault);
   const [host, pod] = await Promise.all([startHost(t, await buildApp()), Pod.withIdentity(t)]);
-  await pod.run('peer', 'add', host.invitation);
+  await pod.addHost(host.invitation);
   const browser = await launchFor(t, host);
   const ana = await Tab.open(browser, pod);
   const ben = await newPhone(t, browser, { 'pods.test': host.port });
@@ -43,9 +43,9 @@ test('a note is shared with a person who has only a phone', { skip: skip || skip
 
 async function syncVault({ ana }) {
   await ana.go('Files');
-  await ana.click('Sync a folder');
-  await ana.field('Show its Markdown files in Notes').check();
-  await ana.click('Start syncing');
+  const form = await ana.openDialog('Sync a folder');
+  await form.field('Show its Markdown files in Notes').check();
+  await form.click('Start syncing');
 }
 
 async function tick({ ana, fileHas }) {
@@ -61,20 +61,20 @@ async function tick({ ana, fileHas }) {
 }
 
 async function share({ ana, ben }) {
-  await ana.click('Share');
-  await ana.sees('Shopping, with map.svg');
-  await ana.audit('share');
-  await ana.click('Share');
-  await ana.sees('opens in a phone’s browser');
-  await ben.page.goto(await ana.field('Invite link').inputValue());
-  await ana.click('Done');
+  const form = await ana.openDialog('Share', 'Share Shopping');
+  await form.sees('Shopping, with map.svg');
+  await form.audit('share');
+  await form.click('Share');
+  await form.sees('opens in a phone’s browser');
+  await ben.page.goto(await form.field('Invite link').inputValue());
+  await form.click('Done');
   await ben.fill({ 'Your name': 'Ben' });
   await ben.audit('join');
   await ben.click('Join');
   await ben.sees('Shared items are synced');
   await ben.go('Notes');
   await ben.sees('Shared · Shopping');
-  assert.equal(await ben.top.getByText('Diary').count(), 0);
+  assert.equal(await ben.root.getByText('Diary').count(), 0);
   await ben.click(/^Shopping/);
   await seesPicture(ben, 0);
 }
@@ -97,19 +97,19 @@ async function workOffline({ host, ana, ben }) {
   for (const tab of [ana, ben]) await tab.click('Done');
   await host.start();
   for (const tab of [ana, ben]) {
-    await tab.top.getByRole('article').filter({ hasText: /jam.*salt|salt.*jam/s }).waitFor();
+    await tab.root.getByRole('article').filter({ hasText: /jam.*salt|salt.*jam/s }).waitFor();
     await seesPicture(tab, 1);
   }
 }
 
 async function restore({ ana, ben }) {
-  await ana.click('Delete note');
-  await ana.sees('deleted for you and Ben');
-  await ana.click('Delete for everyone');
+  const question = await ana.openDialog('Delete note', /^Delete .*Shopping/);
+  await question.sees('deleted for you and Ben');
+  await question.click('Delete for everyone');
   for (const tab of [ana, ben]) {
     await tab.go('Trash');
     await tab.sees('by Ana');
-    assert.equal(await tab.top.getByRole('button', { name: /^Restore/ }).count(), 1);
+    assert.equal(await tab.root.getByRole('button', { name: /^Restore/ }).count(), 1);
   }
   await ben.audit('trash');
   await ben.click('Restore Shopping');
@@ -123,14 +123,14 @@ async function shareFolder({ ana, ben }) {
   await ana.go('Files');
   for (const name of ['Vault', 'Receipts']) await open(ana, name);
   await ana.sees('scan.bin');
-  await ana.click('Share');
-  await ana.field('Share with').selectOption('Shopping (Ben)');
-  await ana.sees('This goes to Ben');
-  await ana.click('Share');
+  const form = await ana.openDialog('Share', 'Share Receipts');
+  await form.field('Share with').selectOption('Shopping (Ben)');
+  await form.sees('This goes to Ben');
+  await form.click('Share');
   await ben.go('Files');
   for (const name of ['Receipts', 'scan.bin']) await open(ben, name);
-  assert.ok(VAULT['Receipts/scan.bin'].equals(await readFile(await ben.download('Download'))));
-  await ben.click('Delete', 'Delete for everyone');
+  assert.ok(VAULT['Receipts/scan.bin'].equals(await readFile(await ben.dialog('scan.bin').download('Download'))));
+  await ben.dialog('scan.bin').confirm('Delete', 'Delete scan.bin?', 'Delete for everyone');
   await ana.go('Trash');
   await ana.click('Restore scan.bin');
   await ben.sees('scan.bin');
@@ -138,12 +138,13 @@ async function shareFolder({ ana, ben }) {
 
 async function unshare({ ana, ben, fileHas }) {
   await ana.go('Notes');
-  await ana.click(/^Shopping/, 'Share');
-  await ana.control('Remove Ben').waitFor();
-  await ana.audit('share-people');
-  await ana.click('Stop sharing');
-  await ana.sees('deleted for Ben');
-  await ana.click('Stop sharing');
+  await ana.click(/^Shopping/);
+  const people = await ana.openDialog('Share', 'Share Shopping');
+  await people.control('Remove Ben').waitFor();
+  await people.audit('share-people');
+  const question = await people.openDialog('Stop sharing', 'Stop sharing Shopping?');
+  await question.sees('deleted for Ben');
+  await question.click('Stop sharing');
   for (const text of ['[x] leeks', 'tea', 'rice', 'jam', 'salt', 'icon.png']) await fileHas(text);
   await ben.go('Notes');
   await ben.sees('No notes yet');
@@ -153,16 +154,15 @@ async function keepOffline({ host, ben }) {
   const openScan = async () => {
     await ben.go('Files');
     for (const name of ['Receipts', 'scan.bin']) await open(ben, name);
-    // The folder behind the dialog has controls with the same names.
-    await ben.page.getByRole('dialog', { name: 'scan.bin' }).waitFor();
   };
+  const scan = ben.dialog('scan.bin');
   await ben.go('Settings');
   await ben.sees('Ready for offline use');
   await openScan();
-  await ben.field('Keep offline').check();
-  await ben.sees('Available offline');
+  await scan.field('Keep offline').check();
+  await scan.sees('Available offline');
   await host.stop();
   await restart(ben);
   await openScan();
-  assert.ok(VAULT['Receipts/scan.bin'].equals(await readFile(await ben.download('Download'))));
+  assert.ok(VAULT['Receipts/scan.bin'].equals(await readFile(await scan.download('Download'))));
 }

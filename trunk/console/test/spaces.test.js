@@ -15,43 +15,47 @@ const NAME = '<b>Ben</b>';
 const textOf = (pod, ...args) =>
   pod.run('data', 'get', ...args).then(({ document }) => document.fields.text, () => undefined);
 
-const openTab = (tab, name) => tab.top.locator('.tabs').getByRole('button', { name }).click();
+const openTab = (tab, name) => tab.root.locator('.tabs').getByRole('button', { name }).click();
 
 test('spaces: invites, shared data, proposals, members and the inbox', { skip }, async (t) => {
   const [ana, ben] = await Promise.all([Pod.withIdentity(t), Pod.withIdentity(t, NAME)]);
   const host = await Pod.configured(t, { browsers: `127.0.0.1:${await freePort()}` }, '--host');
-  await ana.run('peer', 'add', (await host.run('admin', 'invite', 'create')).url);
+  await ana.addHost((await host.run('admin', 'invite', 'create')).url);
   const tab = await Tab.open(await launch(t), ana);
   await runSteps(t, [invite, share, review, conflicts, unshare, manage, inbox], tab, ana, ben, host);
 });
 
 async function invite(tab, _ana, ben) {
   await tab.go('Spaces');
-  await tab.click('New space');
-  await tab.fill({ Name: 'Trip' });
-  await tab.click('Create', 'Invite', 'Create invite');
-  await ben.run('space', 'join', await tab.field('Invite link').inputValue());
-  await tab.click('Done');
+  const form = await tab.openDialog('New space');
+  await form.fill({ Name: 'Trip' });
+  await form.click('Create');
+  const offer = await tab.openDialog('Invite', 'Invite to Trip');
+  await offer.click('Create invite');
+  await ben.run('space', 'join', await offer.field('Invite link').inputValue());
+  await offer.click('Done');
   await tab.sees(NAME);
 }
 
 async function share(tab, ana, ben) {
   await ana.run('data', 'set', 'plans/route', 'text=By plane to Rome');
   await openTab(tab, 'Data');
-  await tab.click('Share');
-  await tab.field('Collection').selectOption('Personal / plans');
-  await tab.field('What to share').selectOption('Everything: 1 item, and all that you add');
-  await tab.sees(`Visible to you and ${NAME}`);
-  await tab.audit('space-bind');
-  await tab.click('Share', 'Open plans');
+  const form = await tab.openDialog('Share', 'Share with Trip');
+  await form.field('Collection').selectOption('Personal / plans');
+  await form.field('What to share').selectOption('Everything: 1 item, and all that you add');
+  await form.sees(`Visible to you and ${NAME}`);
+  await form.audit('space-bind');
+  await form.click('Share');
+  await tab.click('Open plans');
   await until('the plan arrives', () => textOf(ben, 'plans/route', ...TRIP));
   await ben.run('data', 'set', 'plans/food', 'text=Pizza', ...TRIP);
   await tab.sees('Pizza');
   await tab.audit('space-data');
-  await tab.click('Leave', 'Leave space');
-  await tab.sees('You still share plans with this space');
-  assert.equal(await tab.top.getByText('Leave anyway').count(), 0);
-  await tab.click('Cancel');
+  const question = await tab.openDialog('Leave', 'Leave Trip?');
+  await question.click('Leave space');
+  await question.sees('You still share plans with this space');
+  assert.equal(await question.root.getByText('Leave anyway').count(), 0);
+  await question.click('Cancel');
   await tab.go('Data');
   await tab.click(/^plans\s*2$/);
   await tab.sees('Pizza');
@@ -64,14 +68,14 @@ async function review(tab, ana, ben) {
   const folder = await folderWith('proposal', { 'ops.json': JSON.stringify(ops) });
   await ben.run('proposal', 'create', join(folder, 'ops.json'), '--title', 'Cheaper', ...TRIP);
   await openTab(tab, 'Proposals');
-  await tab.click('Review Cheaper');
-  await tab.top.locator('ins', { hasText: 'train' }).waitFor();
-  await tab.field('plans/food').uncheck();
-  await tab.audit('space-proposal');
-  await tab.click('Accept selected');
+  const proposal = await tab.openDialog('Review Cheaper', 'Cheaper');
+  await proposal.root.locator('ins', { hasText: 'train' }).waitFor();
+  await proposal.field('plans/food').uncheck();
+  await proposal.audit('space-proposal');
+  await proposal.click('Accept selected');
   await tab.sees('Accepted by Ana');
   await openTab(tab, 'Data');
-  await tab.click('Stop sharing all plans', 'Stop sharing');
+  await tab.confirm('Stop sharing all plans', 'Stop sharing all plans?', 'Stop sharing');
   await tab.sees('Members can work on');
   assert.equal(await textOf(ana, 'plans/route'), 'By train to Rome');
   assert.equal(await textOf(ana, 'plans/food'), 'Pizza');
@@ -104,7 +108,7 @@ async function conflicts(tab, ana, ben, host) {
   await host.start();
   await tab.go('Conflicts');
   const card = (name) =>
-    tab.top.locator('.card', { has: tab.page.getByRole('heading', { name, exact: true }) });
+    tab.root.locator('.card', { has: tab.page.getByRole('heading', { name, exact: true }) });
   for (const id of ids) await card(id).getByText('eggs').first().waitFor();
   await tab.audit('conflicts');
   const choose = async (id, button, text) => {
@@ -130,38 +134,43 @@ async function conflicts(tab, ana, ben, host) {
 async function unshare(tab, ana) {
   await ana.run('space', 'invite', 'Trip');
   await tab.go('Notes');
-  await tab.click(/^Theirs/, 'Share', 'Stop sharing');
-  await tab.sees('Open invites to Trip stop working');
-  await tab.click('Stop sharing');
+  await tab.click(/^Theirs/);
+  const people = await tab.openDialog('Share', 'Share Theirs');
+  const question = await people.openDialog('Stop sharing', 'Stop sharing Theirs?');
+  await question.sees('Open invites to Trip stop working');
+  await question.click('Stop sharing');
   await until('it is private', () => ana.run('data', 'get', 'notes/Theirs').catch(() => false));
   assert.deepEqual((await ana.run('space', 'show', 'Trip')).invites, []);
 }
 
 async function manage(tab, _ana, ben) {
   await openTrip(tab);
-  await tab.click(`Permission of ${NAME}`);
-  await tab.field('Permission').selectOption('owner');
-  await tab.click('Save');
+  const form = await tab.openDialog(`Permission of ${NAME}`, NAME);
+  await form.field('Permission').selectOption('owner');
+  await form.click('Save');
   await until('he is an owner', async () => (await ben.run('space', 'show', 'Trip')).role === 'owner');
-  await tab.click(`Remove ${NAME}`, 'Remove');
+  await tab.confirm(`Remove ${NAME}`, `Remove ${NAME}?`, 'Remove');
   await until('he is removed', async () => (await ben.run('space', 'show', 'Trip')).state === 'removed');
 }
 
 async function inbox(tab, ana, ben) {
-  await tab.click('Join a space');
-  await tab.fill({ 'Invite link': 'rhizome-space:#cut' });
-  await tab.click('Join');
-  await tab.sees('incomplete or malformed');
-  await tab.click('Cancel', 'Inbox', 'Choose a handle');
-  await tab.fill({ Name: 'ana' });
-  await tab.click('Save');
+  const form = await tab.openDialog('Join a space');
+  await form.fill({ 'Invite link': 'rhizome-space:#cut' });
+  await form.click('Join');
+  await form.sees('incomplete or malformed');
+  await form.click('Cancel');
+  await tab.click('Inbox');
+  const handle = await tab.openDialog('Choose a handle');
+  await handle.fill({ Name: 'ana' });
+  await handle.click('Save');
   await tab.sees('No invites');
   await ben.run('space', 'create', 'Band');
   await ben.run('space', 'invite', 'Band', '--to', (await ana.run('space', 'handle')).handle);
   await tab.click('Refresh');
   await tab.sees('an anonymous sender');
   await tab.audit('space-inbox');
-  await tab.click('Accept', 'Leave', 'Leave space');
+  await tab.click('Accept');
+  await tab.confirm('Leave', 'Leave Band?', 'Leave space');
   await tab.sees('Share with other people');
   assert.deepEqual((await ana.run('space', 'list')).spaces.map(({ name }) => name), ['Trip']);
 }

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 
-export const LONG = Boolean(process.env.RHIZOME_LONG);
+export { LONG } from '../../../sdk/js/test/support/long.js';
 
 /** Calls each step with `args`. A failure ends the journey: later steps would only time out. */
 export async function runSteps(t, steps, ...args) {

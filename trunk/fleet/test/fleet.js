@@ -6,6 +6,9 @@ import { openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { NativePod, program, skip as noProgram } from '../../../sdk/js/test/native.js';
+import { settled } from '../../../sdk/js/test/support/barrier.js';
+import { addLog } from '../../../sdk/js/test/support/logs.js';
+import { TIMEOUT_MS } from '../../../sdk/js/test/support/wait.js';
 import { CREDENTIALS, balancer, folder, freePort, hasMinio, kill, start, until } from './servers.js';
 
 export const skip = noProgram || (!hasMinio && 'minio is not installed');
@@ -15,7 +18,8 @@ export class Pod extends NativePod {
   static async prepare(t, name, settings = {}) {
     const pod = Object.assign(new Pod(), { folder: folder(name), port: await freePort() });
     const network = { RHIZOME_LAN: 'false', RHIZOME_LISTEN: `127.0.0.1:${pod.port}` };
-    pod.env = { HOME: pod.folder, RHIZOME_DIR: pod.folder, RHIZOME_LOG: 'info', ...CREDENTIALS, ...network, ...settings };
+    const { RHIZOME_TIMING } = process.env;
+    pod.env = { RHIZOME_TIMING, HOME: pod.folder, RHIZOME_DIR: pod.folder, RHIZOME_LOG: 'info', ...CREDENTIALS, ...network, ...settings };
     t.after(() => pod.kill());
     return pod;
   }
@@ -23,6 +27,7 @@ export class Pod extends NativePod {
   async run() {
     const log = openSync(`${this.folder}.log`, 'a');
     this.process = start(this.program ?? program, ['run'], { env: this.env, stdio: ['ignore', log, log] });
+    addLog(this.folder, () => this.log());
     await until('the pod starts', () => this.process.exitCode !== null || this.ask('pod.ping', {}));
     if (this.process.exitCode !== null) throw new Error(this.log().slice(-600));
     return this;
@@ -65,7 +70,7 @@ export class Pod extends NativePod {
   }
 
   /** Writes a new document, and records it once it is confirmed. */
-  async confirm(timeout = 90_000) {
+  async confirm(timeout = TIMEOUT_MS) {
     const path = `notes/${randomUUID()}`;
     const request = { app: APP, path, fields: { path }, wait: 'committed', timeout_ms: timeout };
     assert.match((await this.ask('data.set', request)).durability, /committed|pinned/);
@@ -162,6 +167,7 @@ export class Fleet {
     await laptop.ask('peer.add', { address: (await via.ask('admin.invite.create', { label: name })).url });
     await laptop.hasVoters(1);
     await laptop.confirm();
+    await settled(laptop);
     return laptop;
   }
 
@@ -172,6 +178,7 @@ export class Fleet {
     const [{ digits }, { session }] = await Promise.all([newcomer('digits'), admitter('asking')]);
     await laptop.ask('device.link.confirm', { session, digits });
     await Promise.all([newcomer('done'), admitter('done')]);
+    await settled(laptop, device);
     return device;
   }
 

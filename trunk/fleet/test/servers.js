@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { untilOk as until } from '../../../sdk/js/test/support/wait.js';
 import { freePort } from '../../console/test/ports.js';
 
 export { freePort };
@@ -36,19 +36,7 @@ export async function kill(child) {
   if (children.has(child) && child.kill('SIGKILL')) await once(child, 'exit');
 }
 
-/** Polls until `look` resolves with a truthy value. A rejection counts as not yet. */
-export async function until(what, look) {
-  let cause;
-  for (const deadline = Date.now() + 90_000; Date.now() < deadline; await sleep(100)) {
-    try {
-      const found = await look();
-      if (found) return found;
-    } catch (error) {
-      cause = error;
-    }
-  }
-  throw new Error(`timed out: ${what}`, { cause });
-}
+export { until };
 
 const sha256 = (text) => createHash('sha256').update(text).digest('hex');
 

@@ -6,6 +6,7 @@ import { hash, randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { nightly } from '../../../sdk/js/test/support/long.js';
 import { linkDevice } from '../../admin/test/support.js';
 import { TIMEOUT_MS, until } from '../../console/test/pod.js';
 import { MIB, addTenant, bytesOf, cidOf, fetchCar, fetchFile, missing, publish, refused, startHost, statusOf } from './support.js';
@@ -115,7 +116,7 @@ test('the gateway', async (t) => {
     assert.ok('/ipfs/gateway' in (await (await get('/.well-known/libp2p/protocols')).json()));
   });
 
-  await t.test('Helia reads by CID and by name', { skip: missing('node22') }, async () => {
+  await t.test('Helia reads by CID and by name', { skip: nightly || missing('node22') }, async () => {
     const routers = [host.url];
     const ok = (code, body) => RegExp(`^${code} ${hash('sha256', body)}$`);
     const car = await bytesOf(await get(`/ipfs/${cidOf(PAGE)}?format=car`));

@@ -28,7 +28,7 @@ export async function startHost(t) {
 
 export async function addTenant(t, host, name) {
   const pod = await Pod.withIdentity(t, name);
-  await pod.run('peer', 'add', (await host.run('admin', 'invite', 'create', '--for', name)).url);
+  await pod.addHost((await host.run('admin', 'invite', 'create', '--for', name)).url);
   return pod;
 }
 

@@ -227,7 +227,7 @@ test('IPFS', { skip: lacks('ipfs') }, async (t) => {
 
   await t.test('kubo restores after garbage collection, when the device and its host are gone', async (t) => {
     const [pod, host] = await Promise.all([laptopWithData(t), Pod.configured(t, { host: true })]);
-    await pod.run('peer', 'add', (await host.run('admin', 'invite', 'create')).url);
+    await pod.addHost((await host.run('admin', 'invite', 'create')).url);
     const { root } = await addAndUpdate(pod, `kubo:${kubo.api}`);
     assert.deepEqual(await kubo.pins(), [root]);
     await host.stop();

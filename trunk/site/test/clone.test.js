@@ -83,10 +83,10 @@ test('cloning a published app', async (t) => {
     await tab.go('Sites');
     await tab.sees('Version 2');
     await tab.audit('sites');
-    await tab.click('History of todo', 'Restore version 1');
+    await tab.confirm('History of todo', 'History of todo', 'Restore version 1');
     await tab.sees('Version 3');
     assert.equal((await get(url)).text, APP);
-    await tab.click('Unpublish todo', 'Unpublish');
+    await tab.confirm('Unpublish todo', 'Unpublish todo?', 'Unpublish');
     await tab.sees('Unpublished');
     assert.equal((await get(url)).status, 410);
   });

@@ -7,6 +7,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { nightly } from '../../../sdk/js/test/support/long.js';
 import { freePort } from '../../console/test/host.js';
 import { folderWith, until } from '../../console/test/pod.js';
 import { site, startHost, tenant } from './support.js';
@@ -78,7 +79,7 @@ test('behind a proxy', { skip: missing !== undefined && `${missing} is not insta
   assert.match(setup.checks.find((it) => it.name === 'sites').detail, /\*\.sites\.localhost/);
   const [caddy, nginx] = setup.proxy_config.split(/(?=# nginx)/);
 
-  await t.test('nginx serves sites, devices and accounts', async (t) => servesEverything(...(await startNginx(t, nginx))));
+  await t.test('nginx serves sites, devices and accounts', { skip: nightly }, async (t) => servesEverything(...(await startNginx(t, nginx))));
 
   await t.test('so does Caddy, with certificates only for the names that the host allows', async (t) => {
     const [visitors, wait] = await startCaddy(t, caddy);

@@ -21,7 +21,7 @@ export async function startHost(t, settings = {}) {
 export async function tenant(t, host, name = 'Ana', ...terms) {
   const pod = await Pod.withIdentity(t, name);
   const { url } = await host.run('admin', 'invite', 'create', '--for', name, ...terms);
-  await pod.run('peer', 'add', url, '--yes');
+  await pod.addHost(url, '--yes');
   return pod;
 }
 

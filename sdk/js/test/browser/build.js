@@ -6,25 +6,20 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { builtOnce } from '../support/once.js';
 
 const PACKAGE = fileURLToPath(new URL('../..', import.meta.url));
 const EXAMPLES = fileURLToPath(new URL('../../../../examples', import.meta.url));
 
-let packed;
-
 /** The package as npm packs it, unpacked. */
 export function packedPackage() {
-  packed ??= pack();
-  return packed;
+  return join(builtOnce('npm-pack', pack), 'package');
 }
 
-function pack() {
-  const folder = mkdtempSync(join(tmpdir(), 'rhizome-packed-'));
-  process.on('exit', () => rmSync(folder, { recursive: true, force: true }));
-  const said = execFileSync('npm', ['pack', '--json', '--pack-destination', folder], { cwd: PACKAGE });
+function pack(folder) {
+  const said = execFileSync('npm', ['pack', '--json', '--offline', '--no-update-notifier', '--pack-destination', folder], { cwd: PACKAGE });
   const [{ filename }] = JSON.parse(said);
   execFileSync('tar', ['xzf', filename], { cwd: folder });
-  return join(folder, 'package');
 }
 
 /** An empty folder, gone with the test. */
@@ -36,7 +31,17 @@ export function emptyFolder(t) {
 
 /** An example in a folder of its own, with the package installed. */
 export function project(t, example) {
-  const folder = emptyFolder(t);
+  return copyExample(example, emptyFolder(t));
+}
+
+/** An example as Vite builds it. All tests of a run share the folder, and must not change it. */
+export function builtExample(example) {
+  const command = [join(PACKAGE, 'node_modules/vite/bin/vite.js'), 'build', '--logLevel', 'error'];
+  const build = (folder) => execFileSync(process.execPath, command, { cwd: copyExample(example, folder) });
+  return join(builtOnce(`example-${example}`, build), 'dist');
+}
+
+function copyExample(example, folder) {
   const isSource = (path) => !path.includes('node_modules');
   cpSync(join(EXAMPLES, example, 'web'), folder, { recursive: true, filter: isSource });
   install(folder);

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { Rhizome } from '../../src/index.js';
 import { NativePod, skip as noPod } from '../native.js';
 import { eventually } from '../spaces-support.js';
+import { TIMEOUT_MS } from '../support/wait.js';
 import { packedPackage, project, vite } from './build.js';
 import { enter, invite, send, showsPhoto } from './chat-page.js';
 import { Browser, program } from './chromium.js';
@@ -24,7 +25,7 @@ test('two browsers share a 3 MB photo, which only its author can delete', { skip
   const { connection, site } = await Browser.start(t, built);
   const profile = async () => {
     const page = await connection.newPage({ viewport: { width: 420, height: 640 } });
-    page.setDefaultTimeout(90_000);
+    page.setDefaultTimeout(TIMEOUT_MS);
     return page;
   };
   const { url } = await host.ask('admin.signup.create', {});

@@ -1,16 +1,12 @@
 // A real Chromium, and pages of a site that serves this package as it lies here.
 
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { existsSync } from 'node:fs';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import { tmpdir } from 'node:os';
-import { delimiter, extname, join, normalize } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
+import { extname, join, normalize } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { chromium } from 'playwright-core';
-import { FRUGAL } from './flags.js';
+import { TIMEOUT_MS } from '../support/wait.js';
+import { fullProgram, program } from './launch.js';
+import { ChromiumProcess } from './process.js';
 
 const PACKAGE = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -29,11 +25,10 @@ export const FOREIGN_NAME = 'rebinding.example';
 
 const BLANK = '<!doctype html><title>Rhizome</title>';
 
-/** Where Chromium is; `undefined`: nowhere. */
-export const program = (process.env.PATH ?? '')
-  .split(delimiter)
-  .flatMap((folder) => ['chromium', 'chromium-browser', 'google-chrome'].map((name) => join(folder, name)))
-  .find((path) => existsSync(path));
+/** A download URL that misses the service worker must fail without leaving the machine. */
+const NETWORK = [`--host-resolver-rules=MAP ${FOREIGN_NAME} 127.0.0.1, MAP *.invalid ~NOTFOUND`, '--no-proxy-server'];
+
+export { program };
 
 /** Serves a folder, under the content security `policy` that an address names; `close` ends it. */
 export async function site(folder = PACKAGE) {
@@ -56,64 +51,82 @@ export async function site(folder = PACKAGE) {
   return { origin: `http://localhost:${server.address().port}`, close };
 }
 
-/** A browser with a profile of its own, which outlives it. */
+/** The process that the tests of one file share. */
+let shared;
+
 export class Browser {
-  /** Starts one, for the pages of a folder. With `isPublic`, it treats that loopback site as one on the internet. */
-  static async start(t, folder, { isPublic = false } = {}) {
-    const browser = new Browser();
-    browser.isPublic = isPublic;
-    browser.profile = await mkdtemp(join(tmpdir(), 'rhizome-chromium-'));
-    browser.site = await site(folder);
-    t.after(async () => {
-      await browser.kill();
-      browser.site.close();
-      await rm(browser.profile, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
-    });
+  /** The process, unless it is shared. */
+  #own;
+
+  /** An empty context in the shared browser, for the pages of a folder. Its storage is in memory. */
+  static async start(t, folder) {
+    const browser = await Browser.#serving(t, folder);
+    shared ??= new ChromiumProcess(program, NETWORK);
+    browser.connection = await shared.connect();
+    browser.context = await browser.newContext();
+    return browser;
+  }
+
+  /**
+   * A process of its own, with storage on disk. `isFull` selects the whole browser instead of the
+   * headless shell. With `isPublic`, it treats the loopback site as one on the internet.
+   */
+  static async withProfile(t, folder, { isFull = false, isPublic = false } = {}) {
+    const browser = await Browser.#serving(t, folder);
+    const args = [...NETWORK, 'about:blank'];
+    if (isPublic) args.push(`--ip-address-space-overrides=127.0.0.1:${new URL(browser.site.origin).port}=public`);
+    browser.#own = new ChromiumProcess(isFull ? fullProgram : program, args);
     await browser.launch();
     return browser;
   }
 
+  static async #serving(t, folder) {
+    const browser = Object.assign(new Browser(), { site: await site(folder) });
+    t.after(async () => {
+      await browser.#own?.stop();
+      await browser.connection?.close();
+      browser.site.close();
+      browser.#own?.remove();
+    });
+    return browser;
+  }
+
+  get #process() {
+    if (!this.#own) throw new Error('cannot stop or start the shared browser; use Browser.withProfile');
+    return this.#own;
+  }
+
+  /** Another person's browser: a context with its own storage. */
+  async newContext(options) {
+    const context = await this.connection.newContext({ viewport: null, ...options });
+    context.setDefaultTimeout(TIMEOUT_MS);
+    return context;
+  }
+
   async launch() {
-    const port = join(this.profile, 'DevToolsActivePort');
-    await rm(port, { force: true });
-    const data = `--user-data-dir=${this.profile}`;
-    const names = `--host-resolver-rules=MAP ${FOREIGN_NAME} 127.0.0.1, MAP *.invalid ~NOTFOUND`;
-    const args = ['--no-sandbox', '--headless', '--no-first-run', '--remote-debugging-port=0', data, names];
-    // A download URL that misses the service worker must fail without leaving the machine.
-    args.push('--no-proxy-server');
-    if (this.isPublic) args.push(`--ip-address-space-overrides=127.0.0.1:${new URL(this.site.origin).port}=public`);
-    // A group of its own, so that all of its processes end together.
-    const apart = { detached: true, stdio: 'ignore' };
-    this.process = spawn(program, [...args, ...FRUGAL, 'about:blank'], apart);
-    let written;
-    while (!(written = await readFile(port, 'utf8').catch(() => ''))) await pause(20);
-    const [number] = written.split('\n');
-    this.connection = await chromium.connectOverCDP(`http://127.0.0.1:${number}`);
+    this.connection = await this.#process.connect();
     [this.context] = this.connection.contexts();
+    this.context.setDefaultTimeout(TIMEOUT_MS);
   }
 
   /** Ends it as `kill -9` does. */
   async kill() {
-    const ended = once(this.process, 'exit');
-    process.kill(-this.process.pid, 'SIGKILL');
-    await ended;
-    await this.connection?.close();
+    await this.#process.stop();
+    await this.connection.close();
   }
 
   /** Ends it as a person does, so that it keeps its service workers, and starts it again. */
   async restart() {
-    const ended = once(this.process, 'exit');
     const session = await this.connection.newBrowserCDPSession();
-    session.send('Browser.close').catch(() => {});
-    await ended;
+    await this.#process.stop(() => void session.send('Browser.close').catch(() => {}));
     await this.connection.close();
     await this.launch();
   }
 
   /** Holds all of its processes while something is done, as a closed lid does. */
   async asleep(meanwhile) {
-    process.kill(-this.process.pid, 'SIGSTOP');
-    await meanwhile().finally(() => process.kill(-this.process.pid, 'SIGCONT'));
+    this.#process.signal('SIGSTOP');
+    await meanwhile().finally(() => this.#process.signal('SIGCONT'));
   }
 
   /** A tab with the package loaded as `sdk`. */

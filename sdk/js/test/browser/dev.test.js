@@ -7,6 +7,7 @@ import { appendFileSync, readFileSync, rmSync, symlinkSync, writeFileSync } from
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { nightly } from '../support/long.js';
 import { emptyFolder, install, project } from './build.js';
 import { enter, invite, send, showsPhoto } from './chat-page.js';
 import { Browser, program } from './chromium.js';
@@ -103,7 +104,6 @@ test('from an empty folder to two devices, which merge after a cut', { skip }, a
   const at = await serve(t, folder, transcript);
   compare(transcript);
   const { context } = await Browser.start(t, folder);
-  context.setDefaultTimeout(30_000);
   const [laptop, phone, tools] = [await context.newPage(), await context.newPage(), await context.newPage()];
   for (const [page, url] of [[laptop, at.laptop], [phone, at.phone], [tools, at.devices]]) await page.goto(url);
 
@@ -141,7 +141,7 @@ test('from an empty folder to two devices, which merge after a cut', { skip }, a
   await phone.waitForFunction(() => !globalThis.isOld);
   await phone.waitForSelector('li:has-text("bread")');
   await add(phone, 'salt');
-  await laptop.waitForSelector('li:has-text("salt")', { timeout: 30_000 });
+  await laptop.waitForSelector('li:has-text("salt")');
 
   tools.once('dialog', (question) => question.dismiss());
   await tools.click('#anew');
@@ -154,12 +154,11 @@ test('from an empty folder to two devices, which merge after a cut', { skip }, a
   await laptop.waitForSelector('li:has-text("new")');
 });
 
-test('two people on two devices type in one text, also over a late line and without one', { skip }, async (t) => {
+test('two people on two devices type in one text, also over a late line and without one', { skip: nightly || skip }, async (t) => {
   const folder = project(t, 'notes');
   symlinkSync(here('../../node_modules/vite'), join(folder, 'node_modules/vite'), 'dir');
   const at = await serve(t, folder, []);
   const { context } = await Browser.start(t, folder);
-  context.setDefaultTimeout(20_000);
   const [ana, ben, tools] = [await context.newPage(), await context.newPage(), await context.newPage()];
   for (const [page, url, name] of [[ana, at.laptop, 'Ana'], [ben, at.phone, 'Ben']]) {
     await page.goto(url);
@@ -199,7 +198,6 @@ test("from an empty folder to two people who share through the dev server's clou
   const folder = create(t, [], '--template', 'chat');
   const at = await serve(t, folder, []);
   const { context } = await Browser.start(t, folder);
-  context.setDefaultTimeout(90_000);
   const ana = await enter(await context.newPage(), at.laptop, 'Ana');
   // An owner who follows her own link stays the owner.
   const tab = await enter(await context.newPage(), await invite(ana), 'Ana');
@@ -242,14 +240,13 @@ async function byKeyboard(tools) {
   }
 }
 
-test('devices that are apart hear each other, and the tools tell who heard what', { skip }, async (t) => {
+test('devices that are apart hear each other, and the tools tell who heard what', { skip: nightly || skip }, async (t) => {
   const folder = create(t, []);
   // Others may serve at vite's usual port.
   writeFileSync(join(folder, 'vite.config.js'), `import { rhizome } from '@rhizome/sdk/vite';
     export default { server: { port: 0 }, plugins: [rhizome()] };\n`);
   const at = await serve(t, folder, [], [START, '--devices', '3']);
   const { context } = await Browser.start(t, folder);
-  context.setDefaultTimeout(30_000);
   const pages = [];
   for (const url of [at.laptop, at.phone, at.tablet, at.devices]) {
     pages.push(await context.newPage());
@@ -302,5 +299,5 @@ test('devices that are apart hear each other, and the tools tell who heard what'
   appendFileSync(join(folder, 'vite.config.js'), '// changed\n');
   await laptop.waitForFunction(() => !globalThis.isOld);
   await add(laptop, 'salt');
-  await tablet.waitForSelector('li:has-text("salt")', { timeout: 30_000 });
+  await tablet.waitForSelector('li:has-text("salt")');
 });

@@ -7,7 +7,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { NativePod, skip as noPod, until } from '../native.js';
-import { emptyFolder, esbuild, packedPackage, project, vite, webpack } from './build.js';
+import { nightly } from '../support/long.js';
+import { builtExample, emptyFolder, esbuild, packedPackage, project, vite, webpack } from './build.js';
 import { Browser, program } from './chromium.js';
 
 const skip = program ? false : 'no Chromium';
@@ -16,7 +17,6 @@ const skip = program ? false : 'no Chromium';
 async function open(t, built) {
   const browser = await Browser.start(t, built);
   const page = await browser.context.newPage();
-  page.setDefaultTimeout(10_000);
   page.on('pageerror', (error) => console.error(`in the page: ${error.stack}`));
   await page.goto(browser.site.origin);
   return page;
@@ -64,12 +64,12 @@ async function guestbook(t, built) {
 }
 
 for (const build of [esbuild, webpack, vite]) {
-  test(`${build.name} builds an app`, { skip }, async (t) => {
+  test(`${build.name} builds an app`, { skip: (build !== vite && nightly) || skip }, async (t) => {
     await todo(t, await build(project(t, 'todo')));
   });
 }
 
-test('the replica is found from where older dev servers of vite move the package', { skip }, async (t) => {
+test('the replica is found from where older dev servers of vite move the package', { skip: nightly || skip }, async (t) => {
   const folder = project(t, 'todo');
   const { build } = await import('esbuild');
   const how = { bundle: true, format: 'esm', splitting: true, outdir: 'node_modules/.vite/deps', logLevel: 'error' };
@@ -90,13 +90,13 @@ const aliased = {
 };
 
 for (const [bundler, build] of Object.entries(aliased)) {
-  test(`an app for Firestore runs as it is, through an alias of ${bundler}`, { skip }, async (t) => {
+  test(`an app for Firestore runs as it is, through an alias of ${bundler}`, { skip: (build !== vite && nightly) || skip }, async (t) => {
     await guestbook(t, await build(project(t, 'guestbook')));
   });
 }
 
 test('two people type in one text, and see each other', { skip }, async (t) => {
-  const ana = await open(t, await vite(project(t, 'notes')));
+  const ana = await open(t, builtExample('notes'));
   await ana.waitForSelector('body:not([inert])');
   await ana.fill('#name', 'Ana');
   await ana.click('#new');
@@ -152,7 +152,7 @@ test('two people type in one text, and see each other', { skip }, async (t) => {
 
 /** The notes, in a site that may keep so many bytes. `room` says another number, or lifts the limit. */
 async function cramped(t, bytes) {
-  const { context, site: { origin } } = await Browser.start(t, await vite(project(t, 'notes')));
+  const { context, site: { origin } } = await Browser.withProfile(t, builtExample('notes'));
   const page = await context.newPage();
   const session = await context.newCDPSession(page);
   const room = (quotaSize) => session.send('Storage.overrideQuotaForOrigin', { origin, quotaSize });
@@ -190,7 +190,7 @@ test('typing that is not saved is told, and not left without a question', { skip
 
 test('notes are there still once the browser is linked', { skip: skip || noPod }, async (t) => {
   const pod = await NativePod.start(t);
-  const page = await open(t, await vite(project(t, 'notes')));
+  const page = await open(t, builtExample('notes'));
   await page.click('#new');
   await page.locator('textarea:enabled').pressSequentially('written before');
   await page.waitForSelector('li:has-text("written before")');

@@ -8,6 +8,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { CLIENT, skip as noFirebase } from '../firebase-client.js';
 import { NativePod, skip as noPod } from '../native.js';
+import { nightly } from '../support/long.js';
 import { project, vite } from './build.js';
 import { Browser, program } from './chromium.js';
 
@@ -25,7 +26,7 @@ async function webpack(context) {
 }
 
 for (const build of [vite, webpack]) {
-  test(`the album signs in, uploads and deletes under ${build.name}`, { skip }, async (t) => {
+  test(`the album signs in, uploads and deletes under ${build.name}`, { skip: (build !== vite && nightly) || skip }, async (t) => {
     const { context, site } = await Browser.start(t, await build(project(t, 'album')));
     const [first, second] = [await context.newPage(), await context.newPage()];
     for (const page of [first, second]) await page.goto(site.origin);
@@ -45,14 +46,14 @@ for (const build of [vite, webpack]) {
 }
 
 test("two people chat in a pod's space under webpack", { skip: skip || noPod }, async (t) => {
-  const { connection, site } = await Browser.start(t, await webpack(project(t, 'chat')));
+  const browser = await Browser.start(t, await webpack(project(t, 'chat')));
   const [owner, host] = await Promise.all([NativePod.start(t), NativePod.host(t)]);
   await owner.addHost(host);
   await owner.ask('space.create', { name: 'Chat' });
-  const { link } = await owner.ask('space.invite', { space: 'Chat', uses: 2, base_url: `${site.origin}/` });
+  const { link } = await owner.ask('space.invite', { space: 'Chat', uses: 2, base_url: `${browser.site.origin}/` });
   await owner.stop();
   const visit = async (name) => {
-    const page = await (await connection.newContext({ viewport: { width: 420, height: 640 } })).newPage();
+    const page = await (await browser.newContext({ viewport: { width: 420, height: 640 } })).newPage();
     await page.goto(link);
     await page.fill('#name', name);
     await page.click('#join button');
@@ -97,7 +98,7 @@ test('a bundle finds the default app of the real firebase/app', { skip: skip || 
   assert.equal(await page.evaluate(async () => (await import('/app.js')).isFound), true);
 });
 
-test('erasing deletes one pod, and only when no tab has it open', { skip }, async (t) => {
+test('erasing deletes one pod, even if another tab has it open', { skip }, async (t) => {
   const browser = await Browser.start(t);
   const [holder, page] = [await browser.tab(), await browser.tab()];
   for (const name of ['rhizome-data', 'rhizome-data-2']) await holder.evaluate((pod) => globalThis.open(pod), name);
@@ -109,7 +110,8 @@ test('erasing deletes one pod, and only when no tab has it open', { skip }, asyn
     const outcome = await F.clearIndexedDbPersistence(db, { erase: true }).then(() => 'erased', ({ code }) => code);
     return [outcome, ...(await indexedDB.databases()).map(({ name }) => name).sort()];
   });
-  assert.deepEqual(await signOut(), ['failed-precondition', 'rhizome/rhizome-data', 'rhizome/rhizome-data-2']);
+  assert.deepEqual(await signOut(), ['erased', 'rhizome/rhizome-data-2']);
+  assert.equal(await holder.evaluate(`db.collection('notes').count()`), 0);
   await holder.close();
   assert.deepEqual(await signOut(), ['erased', 'rhizome/rhizome-data-2']);
 });
@@ -136,7 +138,7 @@ async function setPermission({ connection, site }, name, setting) {
 }
 
 test('opening a pod requests persistent storage and reports the result', { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t, undefined, { isFull: true });
   const page = await browser.tab();
   const warned = page.waitForEvent('console', (message) => message.text().includes('did not grant persistent storage'));
   await Promise.all([warned, page.evaluate(() => globalThis.open())]);
@@ -150,7 +152,7 @@ test('a public page learns that it lacks the local network permission', { skip: 
   const pod = await NativePod.start(t);
   const app = 'org.example.todo';
   const { address } = await pod.ask('app.grant', { app: 'org.example.other' });
-  const browser = await Browser.start(t, undefined, { isPublic: true });
+  const browser = await Browser.withProfile(t, undefined, { isFull: true, isPublic: true });
   const page = await browser.tab();
   const request = (token) => page.evaluate(
     (options) => globalThis.sdk.requestAccess(options).then((access) => access.may('todos'), (error) => `${error.code} ${error.message}`),

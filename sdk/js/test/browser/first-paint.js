@@ -1,5 +1,6 @@
 // Loads a page while its request for the WebAssembly module stays unanswered.
 
+import { TIMEOUT_MS } from '../support/wait.js';
 import { site } from './chromium.js';
 
 /**
@@ -14,7 +15,7 @@ export async function paintWithoutWasm(t, browser, folder, { prepare, click }) {
   // A service worker's requests would bypass the route.
   const page = await browser.newPage({ serviceWorkers: 'block' });
   t.after(() => page.close());
-  page.setDefaultTimeout(90_000);
+  page.setDefaultTimeout(TIMEOUT_MS);
   await page.route('**/blank', (route) => route.fulfill({ contentType: 'text/html', body: '' }));
   await page.goto(`${origin}/blank`);
   await page.evaluate(prepare);

@@ -3,6 +3,7 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { nightly } from '../support/long.js';
 import { emptyFolder, install, vite } from './build.js';
 import { Browser, program } from './chromium.js';
 import { paintWithoutWasm } from './first-paint.js';
@@ -29,7 +30,7 @@ test('the examples paint before the module arrives', { skip }, async (t) => {
   install(folder);
   const { connection } = await Browser.start(t);
   for (const [name, { text, click }] of Object.entries(EXAMPLES)) {
-    await t.test(name, async (example) => {
+    await t.test(name, { skip: name !== 'todo' && nightly }, async (example) => {
       const built = await vite(join(folder, name, 'web'));
       const { page, release } = await paintWithoutWasm(example, connection, built, { prepare: chooseRoom, click });
       await page.getByText(text, { exact: true }).waitFor();

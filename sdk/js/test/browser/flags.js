@@ -10,6 +10,7 @@ export const FRUGAL = [
   '--disable-background-networking',
   '--disable-component-update',
   '--disable-gpu',
+  '--disable-software-rasterizer',
   '--disable-extensions',
   '--disable-component-extensions-with-background-pages',
 ];

@@ -23,7 +23,7 @@ async function device(t, pod, name, given) {
 
 test('two browsers and a pod hold the same, also after one was killed', { skip }, async (t) => {
   const pod = await NativePod.start(t);
-  const firefox = await device(t, pod, 'Firefox');
+  const firefox = await device(t, pod, 'Firefox', await Browser.withProfile(t));
   const chrome = await device(t, pod, 'Chrome');
   const set = async ({ page }, path, fields) => {
     await page.evaluate(([at, data]) => db.doc(at).set(data), [path, fields]);
@@ -52,7 +52,7 @@ test('two browsers and a pod hold the same, also after one was killed', { skip }
 test('a browser that slept hears what it missed, and is heard again', { skip }, async (t) => {
   const pod = await NativePod.start(t);
   const app = 'org.example.test';
-  const { browser, page } = await device(t, pod, 'Chrome');
+  const { browser, page } = await device(t, pod, 'Chrome', await Browser.withProfile(t));
   await page.evaluate(() => void db.collection('notes').watch(({ docs }) => (globalThis.heard = docs.map(({ id }) => id).join())));
   const hears = (ids) => until(`it hears ${ids}`, () => page.evaluate((all) => globalThis.heard === all, ids));
   await pod.ask('data.set', { app, path: 'notes/a', fields: {} });
@@ -77,7 +77,7 @@ test('a browser that slept hears what it missed, and is heard again', { skip }, 
 
 test('a page brings along what was written before it was linked', { skip }, async (t) => {
   const pod = await NativePod.start(t);
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const before = await browser.tab();
   await before.evaluate(async () => {
     await open('home');
@@ -317,7 +317,7 @@ test('transactions that read before the pod went over read again', { skip }, asy
 });
 
 test('a transaction for which there is no room hears that, and waits for nobody', { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const session = await browser.context.newCDPSession(await browser.tab());
   await session.send('Storage.overrideQuotaForOrigin', { origin: browser.site.origin, quotaSize: 300_000 });
   const { page } = await device(t, await NativePod.start(t), 'Firefox', browser);
@@ -364,9 +364,8 @@ test('linking waits until the documents of the others are kept', { skip }, async
       await page.exposeFunction('showOthers', showDigits);
       return page.evaluate((given) => {
         Object.assign(globalThis, { hasKeys: false, staysFull: true });
-        const late = new Promise((resolve) => setTimeout(resolve, 20_000, 'it still waits'));
         const joined = sdk.Rhizome.join('full', { ...given, as: 'Full', showDigits: showOthers });
-        return Promise.race([joined.then(() => 'joined', ({ code }) => code), late]);
+        return joined.then(() => 'joined', ({ code }) => code);
       }, options);
     });
     assert.equal(told, 'resource-exhausted');

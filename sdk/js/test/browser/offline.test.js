@@ -4,7 +4,6 @@ import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { setTimeout as pause } from 'node:timers/promises';
 import { NativePod, skip as lacks, until } from '../native.js';
 import { project, vite } from './build.js';
 import { Browser, program } from './chromium.js';
@@ -40,7 +39,7 @@ test('an app that a pod serves opens and works without it, and can be installed'
   const odd = ['C#.txt', 'a$$b.txt', '100%.txt', 'é ?.txt'];
   const files = { ...Object.fromEntries(odd.map((name) => [name, name])), 'about/index.html': '<h1>About</h1>' };
   const { address } = await pod.ask('app.install', { name: 'todo', folder: await vite(withPublic(t, files)) });
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t, undefined, { isFull: true });
   let page = await browser.context.newPage();
   await page.goto(address);
   await page.fill('input[name=text]', 'buy milk');
@@ -140,7 +139,7 @@ test('a visit of a second is enough for a new version to come', { skip }, async 
   const visit = async (title) => {
     const page = await browser.context.newPage();
     await page.goto(browser.site.origin);
-    await page.waitForSelector(`h1:has-text("${title}")`, { timeout: 5_000 });
+    await page.waitForSelector(`h1:has-text("${title}")`);
     return page;
   };
   const first = await visit('Todo');
@@ -154,10 +153,24 @@ test('a visit of a second is enough for a new version to come', { skip }, async 
   const index = join(folder, 'index.html');
   writeFileSync(index, readFileSync(index, 'utf8').replace('<h1>Todo', '<h1>New'));
   await vite(folder);
+  // Chromium also looks for updates, but only during a longer visit.
+  await browser.context.addInitScript(() => {
+    const { update } = ServiceWorkerRegistration.prototype;
+    ServiceWorkerRegistration.prototype.update = function () {
+      return (globalThis.updating = update.call(this));
+    };
+  });
   const short = await visit('Todo');
-  await pause(1_000);
+  await until('the page has found the update', () => short.evaluate(() => globalThis.updating?.then(() => true)));
+  const devtools = await browser.context.newCDPSession(await browser.context.newPage());
+  const versions = new Map();
+  devtools.on('ServiceWorker.workerVersionUpdated', (event) => {
+    for (const { versionId, status } of event.versions) versions.set(Number(versionId), status);
+  });
+  await devtools.send('ServiceWorker.enable');
+  const [next] = await until('the new version is listed', () => [...versions].find(([, status]) => status.startsWith('install')));
   await short.close();
   // The worker goes on without a page: it hashes and keeps every file.
-  await pause(3_000);
+  await until('the new version is active', () => versions.get(next) === 'activated');
   await visit('New');
 });

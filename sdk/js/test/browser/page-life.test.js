@@ -27,7 +27,7 @@ test('a pod outlasts what a browser does to its page', { skip }, async (t) => {
     symlinkSync(fileURLToPath(new URL(`../../${part}`, import.meta.url)), join(folder, part));
   }
   writeFileSync(join(folder, 'worker.js'), WORKER);
-  const browser = await Browser.start(t, folder);
+  const browser = await Browser.withProfile(t, folder, { isFull: true });
   const page = await browser.tab();
   const devtools = await browser.context.newCDPSession(page);
   await t.test('a full storage can be freed', () => freesStorage(browser, page, devtools));

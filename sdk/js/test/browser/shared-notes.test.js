@@ -3,22 +3,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NativePod, skip as noPod } from '../native.js';
-import { project, vite } from './build.js';
+import { nightly } from '../support/long.js';
+import { builtExample } from './build.js';
 import { Browser, program } from './chromium.js';
 
 const skip = program ? noPod : 'Chromium is not installed';
 
-test('two visitors join by link, write one note and see each other', { skip }, async (t) => {
+test('two visitors join by link, write one note and see each other', { skip: nightly || skip }, async (t) => {
   const [owner, host] = await Promise.all([NativePod.start(t), NativePod.host(t)]);
   await owner.addHost(host);
   await owner.ask('space.create', { name: 'Trip' });
-  const { context, site } = await Browser.start(t, await vite(project(t, 'notes')));
+  const { context, site } = await Browser.start(t, builtExample('notes'));
   // Each origin has its own storage, and so its own identity.
   const visit = async (name, hostname) => {
     const url = Object.assign(new URL(site.origin), { hostname });
     const { link } = await owner.ask('space.invite', { space: 'Trip', base_url: url.href });
     const page = await context.newPage();
-    page.setDefaultTimeout(90_000);
     page.on('pageerror', (error) => console.error(`in the page: ${error.stack}`));
     page.once('dialog', (dialog) => dialog.accept(name));
     await page.goto(link);

@@ -7,7 +7,7 @@ import { Browser, FOREIGN_NAME, program } from './chromium.js';
 const skip = program ? false : 'no Chromium';
 
 test('what is written without a network is there later', { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const page = await browser.tab();
   await page.evaluate(() => open());
   await browser.context.setOffline(true);
@@ -24,7 +24,7 @@ test('what is written without a network is there later', { skip }, async (t) => 
 });
 
 test('of what it acknowledged a killed browser loses nothing', { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const writes = 1000;
   let acknowledged = -1;
   for (;;) {
@@ -52,7 +52,7 @@ test('of what it acknowledged a killed browser loses nothing', { skip }, async (
 });
 
 test("the site's database shows nothing that any tab wrote, and each write waits for the disk", { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const [leader, follower] = [await browser.tab(), await browser.tab()];
   await leader.evaluate(async () => {
     await open();
@@ -84,7 +84,7 @@ test("the site's database shows nothing that any tab wrote, and each write waits
 });
 
 test('reading writes nothing, also after a write', { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const page = await browser.tab();
   const written = await page.evaluate(async () => {
     await open();
@@ -102,7 +102,7 @@ test('reading writes nothing, also after a write', { skip }, async (t) => {
 });
 
 test('a full storage refuses what it cannot keep, and loses nothing', { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const page = await browser.tab();
   const session = await browser.context.newCDPSession(page);
   const room = (quotaSize) => {
@@ -139,7 +139,7 @@ test('a full storage refuses what it cannot keep, and loses nothing', { skip }, 
 });
 
 test('history is forgotten for any tab that asks, and stays whole where there is no room for that', { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const [leader, page] = [await browser.tab(), await browser.tab()];
   const session = await browser.context.newCDPSession(page);
   const room = (quotaSize) => session.send('Storage.overrideQuotaForOrigin', { origin: browser.site.origin, quotaSize });
@@ -177,7 +177,7 @@ test('history is forgotten for any tab that asks, and stays whole where there is
 });
 
 test('a connection to the storage that the browser dropped is made again', { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const page = await browser.tab();
   await page.evaluate(async () => {
     const begin = IDBDatabase.prototype.transaction;
@@ -200,7 +200,7 @@ test('a connection to the storage that the browser dropped is made again', { ski
 });
 
 test('a failed save leaves the previous index, and a missing chunk leaves none', { skip }, async (t) => {
-  const page = await (await Browser.start(t)).tab();
+  const page = await (await Browser.withProfile(t)).tab();
   const states = await page.evaluate(async () => {
     const { BrowserDisk, done } = await import('/src/disks/indexeddb.js');
     const { seal } = await import('/src/disks/sealed.js');
@@ -232,7 +232,7 @@ test('a failed save leaves the previous index, and a missing chunk leaves none',
 });
 
 test('an index comes back as it was saved, and a file of many parts becomes one', { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const page = await browser.tab();
   const told = await page.evaluate(async () => {
     const { BrowserDisk } = await import('/src/disks/indexeddb.js');
@@ -278,7 +278,7 @@ test('an index comes back as it was saved, and a file of many parts becomes one'
 });
 
 test("whoever writes after the site's data was deleted hears that, and what helps", { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const clear = {
     // A person does it, or the browser.
     async settings(page) {
@@ -333,7 +333,7 @@ function tools() {
 }
 
 test('a storage that fails, or is damaged', { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const page = await browser.tab();
   await page.evaluate(tools);
 

@@ -97,8 +97,8 @@ test('a closed pod says so to whoever listens', { skip }, async (t) => {
 
 test('an error reaches the tab that made it', { skip }, async (t) => {
   const browser = await Browser.start(t);
-  const [, other] = [await browser.tab(), await browser.tab()];
-  for (const tab of browser.context.pages().slice(1)) await tab.evaluate(() => open());
+  const [first, other] = [await browser.tab(), await browser.tab()];
+  for (const tab of [first, other]) await tab.evaluate(() => open());
   const codes = await other.evaluate(async () => {
     const update = db.doc('notes/none').update({ n: 1 }).catch(({ code }) => code);
     const query = db.collection('notes').where('n', '!=', 1).where('n', '!=', 2);
@@ -172,8 +172,7 @@ async function asked(t, prepare) {
   for (const tab of [first, second]) await tab.evaluate(() => open());
   await second.evaluate(() => new BroadcastChannel('rhizome/test').postMessage({ kind: 'yield' }));
   const writes = (tab) => tab.evaluate(() => {
-    const late = new Promise((resolve) => setTimeout(resolve, 5_000, 'nobody answers'));
-    return Promise.race([db.doc('notes/1').set({ n: 1 }).then(() => 'written'), late]);
+    return db.doc('notes/1').set({ n: 1 }).then(() => 'written');
   });
   for (const tab of [second, first]) assert.equal(await writes(tab), 'written');
 }
@@ -202,9 +201,10 @@ test('closing waits for whoever takes over, however long that takes', { skip }, 
     await open();
     const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
     // To go over to another identity takes as long where there are thousands of documents.
-    navigator.locks.request('rhizome/test', () => pause(3_000));
+    const taken = Promise.withResolvers();
+    navigator.locks.request('rhizome/test', () => (taken.resolve(), pause(3_000)));
     new BroadcastChannel('rhizome/test').postMessage({ kind: 'yield' });
-    await pause(500);
+    await taken.promise;
     const written = db.doc('notes/1').set({ n: 1 }).then(() => 'written', ({ message }) => message);
     await rhizome.close();
     return written;
@@ -214,13 +214,12 @@ test('closing waits for whoever takes over, however long that takes', { skip }, 
 
 /** Runs in a page: what comes of a write. */
 function write() {
-  const late = new Promise((resolve) => setTimeout(resolve, 5_000, 'nobody answers'));
   const written = db.doc('counts/all').set({ n: sdk.increment(1) }, { merge: true });
-  return Promise.race([written.then(() => 'written', ({ code }) => code), late]);
+  return written.then(() => 'written', ({ code }) => code);
 }
 
 test('tabs whose data the browser deletes', { skip }, async (t) => {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const tabs = [await browser.tab(), await browser.tab(), await browser.tab()];
   const [first, second, third] = tabs;
   const openIn = async (some, name) => {
@@ -248,7 +247,6 @@ test('tabs whose data the browser deletes', { skip }, async (t) => {
       const fail = ({ code }) => heard(told.push(code));
       rhizome.watchStatus(() => {}, fail);
       db.collection('counts').watch(() => heard(), fail);
-      setTimeout(heard, 5_000);
     });
     await openIn([first, second], 'listened');
     for (const tab of [first, second]) {

@@ -13,7 +13,7 @@ const FRONT_MATTER = '\uFEFF---\r\ntags:  [shop]\r\n---\r\n';
 
 /** Links a browser, whose page gets `note(path)`: the document of a file, and its body. */
 async function linkedBrowser(t, pod) {
-  const browser = await Browser.start(t);
+  const browser = await Browser.withProfile(t);
   const page = await browser.tab();
   await pod.link(async ({ showDigits, ...options }) => {
     await page.exposeFunction('showDigits', showDigits);

@@ -3,10 +3,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { CHUNK_BYTES } from '../../src/attachments.js';
+import { TIMEOUT_MS } from '../support/wait.js';
 import { START } from './devices.js';
 import { mapLeaves, stringify } from './json.js';
 
-const TIMEOUT_MS = 30_000;
 const POLL_MS = 20;
 
 /** The names that a new WebAssembly replica has for its person and its device. */

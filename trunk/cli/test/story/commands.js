@@ -5,7 +5,6 @@ import { spawn } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { setTimeout as pause } from 'node:timers/promises';
 import { PROGRAM, TIMEOUT_MS, folderWith } from '../../../console/test/pod.js';
 
 export const TIMEOUT = ['--timeout', `${TIMEOUT_MS}ms`];
@@ -46,16 +45,7 @@ export async function link(pod, enter) {
   await next('data');
 }
 
-/** Repeats `check` until it does not throw. */
-export async function eventually(what, check) {
-  for (const deadline = Date.now() + TIMEOUT_MS; ; await pause(500)) {
-    try {
-      return await check();
-    } catch (error) {
-      if (Date.now() > deadline) throw new Error(`${what}: ${error.message}`, { cause: error });
-    }
-  }
-}
+export { passes as eventually } from '../../../../sdk/js/test/support/wait.js';
 
 /** Destroys a machine with everything on its disk. */
 export async function lose(pod) {

@@ -10,7 +10,7 @@ import { FOLDER } from '../../../social/test/support/namespace.js';
 import { eventually, link } from './commands.js';
 import { assertSameFiles } from './folders.js';
 
-const open = (phone, name) => phone.top.getByRole('link', { name }).first().click();
+const open = (phone, name) => phone.root.getByRole('link', { name }).first().click();
 
 export async function startPhone(story) {
   const browser = await launchFor(story.t, { cert: join(FOLDER, 'cert.pem') });
@@ -21,8 +21,7 @@ export async function startPhone(story) {
 export async function linkPhone({ phone }, pod) {
   await link(pod, async (code) => {
     await phone.page.goto(code.phone.url);
-    await phone.click('Link this device');
-    return showDigits(phone);
+    return showDigits(await phone.openDialog('Link this device'));
   });
   await phone.go('Settings');
   await phone.sees('Ready for offline use');
@@ -32,17 +31,18 @@ export async function linkPhone({ phone }, pod) {
 export async function relinkPhone({ phone, laptop, host }) {
   await restart(phone);
   await phone.go('Settings');
-  await phone.click('Link again', 'Type the code instead');
+  const scanner = await phone.openDialog('Link again', 'Scan the code');
+  const form = await scanner.openDialog('Type the code instead', 'Link this device');
   await link(laptop, async ({ words }) => {
-    await phone.fill({ 'Linking code': words, 'Cloud peer': host.domain });
-    return showDigits(phone);
+    await form.fill({ 'Linking code': words, 'Cloud peer': host.domain });
+    return showDigits(form);
   });
 }
 
-async function showDigits(phone) {
-  await phone.click('Link');
-  await phone.sees('Type these digits');
-  return phone.top.locator('output').textContent();
+async function showDigits(form) {
+  await form.click('Link');
+  await form.sees('Type these digits');
+  return form.root.locator('output').textContent();
 }
 
 async function openDiary(phone) {
@@ -55,7 +55,7 @@ export async function workOnPhone({ phone, folders }, label) {
   await openDiary(phone);
   await typeAtEnd(phone, `${label} on the phone\n`);
   await phone.click('Done');
-  await phone.top.getByRole('article').waitFor();
+  await phone.root.getByRole('article').waitFor();
   folders.Vault['Diary.md'] += `${label} on the phone\n`;
   for (const folder of ['Photos', 'Shared']) {
     const [name, buffer] = [`${label}-phone.raw`, randomBytes(30_000)];
@@ -63,7 +63,7 @@ export async function workOnPhone({ phone, folders }, label) {
     await open(phone, folder);
     await phone.sees('first-laptop.raw');
     await phone.choose('Upload', { name, buffer, mimeType: 'application/octet-stream' });
-    await phone.top.getByRole('link', { name }).waitFor();
+    await phone.root.getByRole('link', { name }).waitFor();
     folders[folder][name] = buffer;
   }
 }
@@ -79,9 +79,9 @@ export async function checkPhone({ phone, folders }) {
     await phone.go('Files');
     await open(phone, folder);
     await open(phone, name);
-    const bytes = await readFile(await phone.download('Download'));
+    const bytes = await readFile(await phone.dialog(name).download('Download'));
     assertSameFiles({ [name]: bytes }, { [name]: folders[folder][name] });
-    await phone.click('Close');
+    await phone.dialog(name).click('Close');
   }
   await phone.go('Home');
   await phone.sees('Your data is safe');

@@ -47,7 +47,7 @@ export async function startHost(t, domain = 'pods.test', { enable = true, ...ext
 /** A pod that is a tenant with the handle `name`. `terms` are flags of its invitation. */
 export async function addTenant(t, host, name, ...terms) {
   const pod = await Pod.withIdentity(t, name);
-  await pod.run('peer', 'add', (await host.run('admin', 'invite', 'create', '--for', name, ...terms)).url, '--yes');
+  await pod.addHost((await host.run('admin', 'invite', 'create', '--for', name, ...terms)).url, '--yes');
   await until('the handle is claimed', () => pod.run('space', 'handle', name));
   return pod;
 }

@@ -8,8 +8,7 @@ import { createServer } from 'node:https';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
-import { setTimeout as pause } from 'node:timers/promises';
-import { TIMEOUT_MS } from '../../../console/test/pod.js';
+import { untilOk as until } from '../../../../sdk/js/test/support/wait.js';
 import { FOLDER } from './namespace.js';
 
 const routes = new Map();
@@ -56,19 +55,7 @@ function forwardWebSocket({ headers, url }, socket, head) {
   return pipeline(socket, upstream, socket, () => socket.destroy());
 }
 
-/** Polls until `look` resolves with a truthy value, and returns it. A rejection counts as not yet. */
-export async function until(what, look) {
-  let cause;
-  for (const deadline = Date.now() + TIMEOUT_MS; Date.now() < deadline; await pause(50)) {
-    try {
-      const found = await look();
-      if (found) return found;
-    } catch (error) {
-      cause = error;
-    }
-  }
-  throw new Error(`timed out waiting until ${what}: ${cause ?? 'no error'}`);
-}
+export { until };
 
 /** A Mastodon API client: `api('timelines/home')`, `api('statuses', { status })`. */
 export function mastodonApi(origin, token) {
