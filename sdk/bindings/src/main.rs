@@ -1,8 +1,8 @@
-//! Writes what lies between JavaScript and the replica: `bindings REPLICA.wasm FOLDER`.
+//! Writes what lies between JavaScript and the replica: `rhizome-bindings REPLICA.wasm FOLDER`.
 //!
 //! It does what the program `wasm-bindgen` does, in the version that built the replica, and then
 //! drops functions that are there twice, and puts the others in an order that compresses well.
-#![expect(clippy::disallowed_methods, reason = "a tool of the build: reads and writes files")]
+#![expect(clippy::disallowed_methods, reason = "IO shell: reads and writes files")]
 
 mod codecs;
 mod duplicates;
@@ -17,7 +17,7 @@ use wasm_bindgen_cli_support::Bindgen;
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let [replica, folder] = arguments.as_slice() else {
-        eprintln!("usage: bindings REPLICA.wasm FOLDER");
+        eprintln!("usage: rhizome-bindings REPLICA.wasm FOLDER");
         return ExitCode::from(2);
     };
     match write(replica.as_ref(), folder.as_ref()) {

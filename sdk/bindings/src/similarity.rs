@@ -131,3 +131,14 @@ fn hashes(string: &[u8]) -> impl Iterator<Item = usize> {
     let hash = |shingle: u64| shingle.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> (64 - HASH_BITS);
     shingles.skip(SHINGLE - 1).map(move |shingle| hash(shingle) as usize)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn similar_strings_become_neighbours_and_none_is_lost() {
+        let strings = ["a:red apples", "b:0123456789", "c:red apples", "d:0123456789", ""];
+        assert_eq!(chain(&strings.map(str::as_bytes)), [4, 0, 2, 1, 3]);
+    }
+}

@@ -57,7 +57,7 @@ function findToolchain() {
 
 /** @type {(toolchain: Toolchain, command: string, ...args: string[]) => void} */
 function cargo({ program, flags = [], env }, command, ...args) {
-  const all = [command, '--locked', '-p', 'rhizome-wasm', ...flags, ...args];
+  const all = [command, '--locked', ...flags, ...args];
   const options = { cwd: ROOT, env: { ...process.env, CARGO_INCREMENTAL: '0', ...env } };
   // `npm pack` prints its result on standard output.
   const { status } = spawnSync(program, all, { ...options, stdio: ['ignore', 2, 2] });
@@ -68,6 +68,6 @@ if (!existsSync(join(ROOT, 'sdk/wasm/Cargo.toml'))) {
   fail('this copy has neither wasm/ nor the Rust sources. Run `cargo verify js` in the Rhizome clone and install from there.');
 }
 const folder = resolve(ROOT, process.env.CARGO_TARGET_DIR ?? 'target', 'web');
-cargo(findToolchain(), 'build', '--profile', 'web', '--target', TARGET, '--target-dir', folder);
+cargo(findToolchain(), 'build', '-p', 'rhizome-wasm', '--profile', 'web', '--target', TARGET, '--target-dir', folder);
 const built = join(folder, TARGET, 'web/rhizome_wasm.wasm');
-cargo({ program: 'cargo' }, 'run', '--example', 'bindings', '--', built, 'sdk/js/wasm');
+cargo({ program: 'cargo' }, 'run', '-p', 'rhizome-bindings', '--', built, 'sdk/js/wasm');

@@ -1,4 +1,4 @@
-//! Real pods on loopback, and the rules of the tree; all of it lies in `tests`.
+//! Real pods on loopback. The tests are in `tests`.
 //!
 //! Here, the examples of the pages become documentation tests.
 

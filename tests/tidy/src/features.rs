@@ -2,8 +2,7 @@
 //!
 //! `cargo verify minimal` compiles the smallest configuration; this only resolves dependencies.
 
-use crate::tree::top;
-use std::process::Command;
+use crate::tree::cargo_tree;
 
 const HOSTING: &[&str] = &[
     "instant-acme",
@@ -22,14 +21,7 @@ const PAGES: &[&str] = &["rhizome-admin", "rhizome-console"];
 /// Asserts which of the optional packages `cargo tree -p ARGUMENTS` lists.
 #[track_caller]
 fn check(arguments: &str, expected: &[&[&str]]) {
-    let output = Command::new(env!("CARGO"))
-        .args(["tree", "--locked", "--edges", "normal", "--prefix", "none", "-p"])
-        .args(arguments.split(' '))
-        .current_dir(top())
-        .output()
-        .unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    let tree = String::from_utf8(output.stdout).unwrap();
+    let tree = cargo_tree(&format!("--edges normal -p {arguments}"));
     let mut found = [HOSTING, PINS, S3, PAGES, SOCIAL].concat();
     found.retain(|name| tree.lines().any(|line| line.split(' ').next() == Some(name)));
     assert_eq!(found, expected.concat(), "{arguments}");

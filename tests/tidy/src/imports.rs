@@ -487,6 +487,7 @@ pub const TABLE: &[Row] = &[
             "trunk/pod",
         ],
     ),
+    io("sdk/bindings", &[]),
     io(
         "sdk/rust",
         &[

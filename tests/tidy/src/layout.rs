@@ -53,7 +53,10 @@ fn lacking(one: &Crate, sources: &[&Source]) -> Vec<String> {
         said.push(format!("{folder} does not take the lints of the workspace"));
     }
     let tests = ["#[test]", "#[tokio::test", "proptest! {"];
-    if !sources.iter().any(|source| tests.iter().any(|test| source.text.contains(test))) {
+    // `tests/features` has no code; `builds.rs` tests its manifest.
+    if folder != "tests/features"
+        && !sources.iter().any(|source| tests.iter().any(|test| source.text.contains(test)))
+    {
         said.push(format!("{folder} has no test"));
     }
     said

@@ -10,6 +10,8 @@
 )]
 
 mod assertions;
+mod builds;
+mod connections;
 mod features;
 mod formats;
 mod imports;

@@ -5,12 +5,17 @@
 
 use crate::lexer::{line_of, without_tests};
 use crate::none;
-use crate::tree::{Source, javascript, rust};
-use rhizome_api::METHOD_NAMES;
+use crate::tree::{Source, javascript, rust, top};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-static NAMES: LazyLock<BTreeSet<&str>> = LazyLock::new(|| METHOD_NAMES.iter().copied().collect());
+/// Read from the generated reference, so that these rules do not compile the API crate.
+static NAMES: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
+    let reference = std::fs::read(top().join("docs/format/openapi.json")).unwrap();
+    let reference: serde_json::Value = serde_json::from_slice(&reference).unwrap();
+    let paths = reference["paths"].as_object().unwrap().keys();
+    paths.filter_map(|path| path.strip_prefix("/v1/")).map(str::to_owned).collect()
+});
 
 /// Two names in a row are usually a choice between two calls.
 const LIST_NAMES_MIN: usize = 3;
@@ -67,7 +72,7 @@ fn patterns(code: &str) -> Vec<usize> {
         let noun = before.and_then(|it| it.rsplit(|letter: char| !letter.is_alphabetic()).next());
         let is_method = |word: &&str| match noun {
             Some(noun) => NAMES.contains(format!("{noun}.{word}").as_str()),
-            None => METHOD_NAMES.iter().any(|name| name.starts_with(&format!("{word}."))),
+            None => NAMES.iter().any(|name| name.starts_with(&format!("{word}."))),
         };
         (noun.is_some() || after.starts_with("\\."))
             && group.trim_start_matches("?:").split('|').filter(is_method).count() > 1

@@ -2,6 +2,7 @@
 
 use crate::lexer;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 use std::sync::LazyLock;
 
 /// Folders that hold crates.
@@ -127,6 +128,18 @@ pub fn crates() -> Vec<Crate> {
         }
     }
     crates
+}
+
+/// The output of `cargo tree ARGUMENTS`, one package a line.
+pub fn cargo_tree(arguments: &str) -> String {
+    let output = Command::new(env!("CARGO"))
+        .args(["tree", "--locked", "--prefix", "none"])
+        .args(arguments.split(' '))
+        .current_dir(top())
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
 }
 
 /// Names in a folder, ascending.
