@@ -1,9 +1,9 @@
 //! The checks: their names, their order, and the commands each consists of.
 
 use crate::build::{self, workspace};
-use crate::step::{Outcome, Step, all};
+use crate::step::{Outcome, Step, all, combine};
 use crate::tool::Tool::{self, Chromium, Node, Packages, WasmTarget};
-use crate::{Options, firestore, fuzz, js, mixed, platforms, sim, web};
+use crate::{Options, firestore, fuzz, js, mixed, platforms, rust, sim, web};
 use std::path::Path;
 
 /// One check.
@@ -21,12 +21,31 @@ pub struct Check {
     pub run: fn(&Path, Options) -> Outcome,
 }
 
+/// When a check runs. The checks of one stage run at the same time.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub enum Stage {
+    /// It compiles, which would make tests miss their deadlines.
+    Build,
+    /// Its tests go through the queue, or it is short.
+    Test,
+    /// It runs by itself, after the others.
+    Alone,
+}
+
 impl Check {
-    /// Whether it only computes, so that it can go on while the checks behind it wait for pods and
-    /// browsers. The long variant has no time to spare for others.
-    pub fn runs_beside(&self, options: Options) -> bool {
-        ["web", "sim", "docs", "js-lint"].contains(&self.name) && !options.long && !options.stop
+    /// Its stage. Long variants compile in between, and `--stop` needs an order.
+    pub fn stage(&self, options: Options) -> Stage {
+        match self.name {
+            _ if !self.daily || options.long || options.stop => Stage::Alone,
+            "format" | "lint" | "web" => Stage::Build,
+            _ => Stage::Test,
+        }
     }
+}
+
+/// The check of that name.
+pub fn named(name: &str) -> Option<&'static Check> {
+    CHECKS.iter().find(|check| check.name == name)
 }
 
 impl PartialEq for Check {
@@ -35,11 +54,8 @@ impl PartialEq for Check {
     }
 }
 
-/// Tests that start a pod mostly wait for timers, so one thread per core leaves two cores idle.
-const UNIT_THREADS_MIN: usize = 4;
-
-/// Each end-to-end test runs several pods. With six tests on two cores, some fail on timing.
-const IT_THREADS: &str = "3";
+/// The packages with examples in their documentation. `tests/tidy` checks this list.
+const DOCUMENTED: &[&str] = &["rhizome-it", "rhizome-sdk"];
 
 const SDK: Tool = Packages(js::FOLDER);
 const CONSOLE: Tool = Packages("trunk/console");
@@ -77,7 +93,13 @@ pub const CHECKS: &[Check] = &[
         needs: &[WasmTarget],
         run: web::run,
     },
-    Check { name: "unit", about: "the tests of each crate", daily: true, needs: &[], run: unit },
+    Check {
+        name: "unit",
+        about: "the tests of each crate",
+        daily: true,
+        needs: &[],
+        run: rust::unit,
+    },
     Check {
         name: "sim",
         about: "simulator: regression seeds and every scenario",
@@ -212,41 +234,30 @@ fn format(root: &Path, options: Options) -> Outcome {
 
 /// Where Clippy is the compiler, the build reports the lints, and cargo replays them when cached.
 fn lint(root: &Path, options: Options) -> Outcome {
-    let step = match build::compiles_with_clippy() {
-        true => workspace("test").with(&["--no-run"]).silent(),
-        false => workspace("clippy").with(&["--all-targets", "--", "-D", "warnings"]),
-    };
-    step.run(root, options.long)
+    match build::everything(root) {
+        Err(failure) => failure,
+        Ok(built) if !built.warnings.is_empty() => Outcome::Failed { output: built.warnings },
+        Ok(_) if build::compiles_with_clippy() => Outcome::Passed,
+        Ok(_) => workspace("clippy")
+            .with(&["--all-targets", "--", "-D", "warnings"])
+            .run(root, options.long),
+    }
 }
 
+/// One process runs all rules, because they share the sources that it reads.
 fn tidy(root: &Path, options: Options) -> Outcome {
-    workspace("test").with(&["--test", "tidy"]).run(root, options.long)
+    build::packages("test", &[rust::TIDY]).with(&["--tests"]).run(root, options.long)
 }
 
 /// Nightly, because this selection of features compiles most dependencies again.
 fn minimal(root: &Path, options: Options) -> Outcome {
     let check = ["check", "--locked", "--quiet", "-p", "rhizome-sdk", "--no-default-features"];
-    build::with_settings(Step::cargo(&check)).silent().run(root, options.long)
+    Step::cargo(&check).silent().run(root, options.long)
 }
 
-fn unit(root: &Path, options: Options) -> Outcome {
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let threads = if options.long { cores } else { cores.max(UNIT_THREADS_MIN) };
-    workspace("test")
-        .set_default("RUST_TEST_THREADS", &threads.to_string())
-        .with(&["--no-fail-fast", "--exclude", "rhizome-it", "--lib", "--bins", "--tests"])
-        .run(root, options.long)
-}
-
-/// The tests start the binary, so it is built first.
 fn it(root: &Path, options: Options) -> Outcome {
-    let tests = ["--no-fail-fast", "--test", "it", "--test", "commands"];
-    let test = workspace("test").with(&tests).set_default("RUST_TEST_THREADS", IT_THREADS);
-    let mut steps = vec![build::binary("rhizome"), test];
-    if options.long {
-        steps.extend(without_sealing());
-    }
-    all(&steps, root, options.long)
+    let tests = rust::end_to_end(root, options);
+    if options.long { combine([tests, all(&without_sealing(), root, true)]) } else { tests }
 }
 
 /// The control of the canary test: without sealing the same search must hit. In a folder of its
@@ -260,9 +271,9 @@ fn without_sealing() -> [Step; 2] {
 
 /// What is written beside the code is built in the long variant only: it takes as long as clippy.
 fn docs(root: &Path, options: Options) -> Outcome {
-    let test = workspace("test").with(&["--doc"]);
+    let test = build::packages("test", DOCUMENTED).with(&["--doc"]);
     if !options.long {
-        return test.nice(19).run(root, options.long);
+        return test.nice(5).run(root, options.long);
     }
     let doc = Step::cargo(&["doc", "--locked", "--quiet", "--workspace", "--no-deps"])
         .with(&["--document-private-items"])

@@ -4,7 +4,9 @@
 
 use crate::Options;
 use crate::build::{self, target};
-use crate::step::{Outcome, Step, all};
+use crate::network::Network;
+use crate::queue::{self, Job, Load};
+use crate::step::{Outcome, Step};
 use std::path::Path;
 
 /// The test program and its npm packages.
@@ -24,12 +26,17 @@ pub fn run(root: &Path, options: Options) -> Outcome {
         false => (build, "debug"),
     };
     let program = Path::new(&target(root)).join(profile).join("rhizome");
-    let compare = differential(options).with(&["--rhizome", &program.to_string_lossy()]);
-    all(&[build, compare], root, options.long)
+    let compare = differential(&["--rhizome", &program.to_string_lossy()], options);
+    match build.run(root, options.long) {
+        Outcome::Passed => queue::run(&[compare], root, options),
+        other => other,
+    }
 }
 
-/// The test program. The caller adds the implementation to test.
-pub fn differential(options: Options) -> Step {
+/// The test program, with the arguments that select the implementation to test.
+pub fn differential(implementation: &[&str], options: Options) -> Job {
     let cases = if options.long { CASES_LONG } else { CASES };
-    Step::program("node").with(&[&format!("{FOLDER}/main.mjs"), "--cases", cases])
+    let name = format!("{FOLDER}/main.mjs");
+    let step = Step::program("node").with(&[&name, "--cases", cases]).with(implementation);
+    Job { name, step, load: Load::Medium, network: Network::Loopback }
 }

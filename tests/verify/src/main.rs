@@ -1,7 +1,7 @@
 //! `cargo verify`: every check of the project, by name, one line each.
 //!
-//! `checks` lists the checks, `setup` installs their tools, and `step` runs their commands. Inside
-//! the repository it writes only to folders that Git ignores.
+//! `checks` lists the checks, `setup` installs their tools, `step` runs their commands, and `queue`
+//! their tests. Inside the repository it writes only to folders that Git ignores.
 #![expect(clippy::disallowed_methods, reason = "IO shell: starts cargo and takes the time")]
 
 mod build;
@@ -10,20 +10,25 @@ mod firestore;
 mod fuzz;
 mod js;
 mod mixed;
+mod network;
 mod output;
 mod platforms;
+mod process;
 mod programs;
+mod queue;
+mod rust;
+mod select;
 mod setup;
 mod sim;
+mod slots;
 mod step;
 mod tool;
+mod usage;
 mod web;
 
-use checks::{CHECKS, Check};
-use std::io::Write;
+use checks::{CHECKS, Check, Stage};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::time::Instant;
 use step::Outcome;
 
 /// What the person asked for.
@@ -35,8 +40,10 @@ pub struct Options {
     stop: bool,
     /// A skip for a missing tool is a failure.
     strict: bool,
-    /// Seeds of simulated worlds, instead of those that a check would take.
+    /// Seeds of the simulator or of a stress run, instead of the default ones.
     seeds: Option<(u64, u64)>,
+    /// The number of slots in the queue, instead of the default.
+    jobs: Option<usize>,
 }
 
 /// What to do.
@@ -44,23 +51,36 @@ pub struct Options {
 enum Request {
     Run(Vec<&'static Check>, Options),
     Setup(Vec<&'static Check>, Options),
+    Test { name: String, filter: String, options: Options },
+    Stress { filter: String, options: Options },
     List,
 }
 
 const USAGE: &str = "\
-cargo verify [NAME…]           run these checks, or the default ones
-cargo verify nightly [NAME…]   run these checks, or all, with more seeds and repetitions
-cargo verify setup [NAME…]     only install the tools of the checks
-cargo verify list              list the checks
+cargo verify [NAME…]               run these checks, or the default ones
+cargo verify test CRATE [FILTER]   run the tests of one crate, or of `js`
+cargo verify stress FILTER         repeat end-to-end tests under 20 seeds of delays
+cargo verify nightly [NAME…]       run these checks, or all, with more seeds and variants
+cargo verify nightly test CRATE    run the tests of one crate in that way
+cargo verify setup [NAME…]         only install the tools of the checks
+cargo verify list                  list the checks
 
+  FILTER         part of a test's name or of a test file's path; commas separate alternatives
   --stop         stop at the first failure
   --strict       fail instead of skipping when a tool is missing
-  --seeds A..B   simulator seeds for `sim` and `planted`";
+  --seeds A..B   seeds for `sim`, `planted` and `stress`
+  --jobs N       run at most N tests at a time (default: four per core)";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match parse(&arguments) {
-        Ok(Request::Run(checks, options)) => run(&checks, options, &root()),
+        Ok(Request::Run(checks, options)) => finish(&run(checks, options, &root())),
+        Ok(Request::Test { name, filter, options }) => {
+            finish(&[report("test", options, || select::test(&name, &filter, &root(), options))])
+        }
+        Ok(Request::Stress { filter, options }) => {
+            finish(&[report("stress", options, || select::stress(&filter, &root(), options))])
+        }
         Ok(Request::Setup(checks, options)) => {
             match setup::prepare(&checks, &root(), options.long).is_empty() {
                 true => ExitCode::SUCCESS,
@@ -87,26 +107,37 @@ fn root() -> PathBuf {
 
 fn parse(arguments: &[String]) -> Result<Request, String> {
     let mut options = Options::default();
-    let mut named: Vec<&'static Check> = Vec::new();
+    let mut words = Vec::new();
     let mut setup_only = false;
     let mut arguments = arguments.iter();
     while let Some(argument) = arguments.next() {
+        let takes_filter = matches!(words.first(), Some(&("test" | "stress")));
         match argument.as_str() {
+            word if takes_filter && !word.starts_with('-') => words.push(word),
             "list" | "--help" | "-h" => return Ok(Request::List),
             "--stop" => options.stop = true,
             "--strict" => options.strict = true,
             "setup" => setup_only = true,
             "nightly" => options.long = true,
             "--seeds" => options.seeds = Some(seeds(arguments.next())?),
-            name => {
-                let check = CHECKS.iter().find(|check| check.name == name);
-                named.push(check.ok_or_else(|| name.to_owned())?);
+            "--jobs" => {
+                let count = arguments.next().and_then(|text| text.parse().ok());
+                options.jobs = Some(count.filter(|count| *count > 0).ok_or("--jobs")?);
             }
+            word if word.starts_with('-') => return Err(word.to_owned()),
+            word => words.push(word),
         }
     }
-    if named.is_empty() {
-        named = CHECKS.iter().filter(|check| check.daily || options.long).collect();
-    }
+    let named = match words[..] {
+        ["test", name, ref filters @ ..] if !setup_only => {
+            return Ok(Request::Test { name: name.to_owned(), filter: filters.join(","), options });
+        }
+        ["stress", _, ..] if !setup_only => {
+            return Ok(Request::Stress { filter: words[1..].join(","), options });
+        }
+        [] => CHECKS.iter().filter(|check| check.daily || options.long).collect(),
+        _ => words.iter().map(|name| checks::named(name).ok_or(*name)).collect::<Result<_, _>>()?,
+    };
     Ok(if setup_only { Request::Setup(named, options) } else { Request::Run(named, options) })
 }
 
@@ -125,53 +156,55 @@ fn list() -> String {
     CHECKS.iter().map(line).collect()
 }
 
-fn run(checks: &[&'static Check], options: Options, root: &Path) -> ExitCode {
-    let missing = setup::prepare(checks, root, options.long);
-    let (mut outcomes, mut beside) = (Vec::new(), Vec::new());
-    for &check in checks {
-        let (root, skipped) = (root.to_owned(), missing.skip(check));
-        let timed = move || {
-            let begun = Instant::now();
-            let outcome = skipped.unwrap_or_else(|| (check.run)(&root, options));
-            (if options.strict { outcome.strict() } else { outcome }, begun.elapsed().as_secs_f64())
-        };
-        if check.runs_beside(options) {
-            beside.push((check.name, std::thread::spawn(timed)));
-            continue;
-        }
-        outcomes.push(report(check.name, timed));
-        if options.stop && matches!(outcomes.last(), Some((_, Outcome::Failed { .. }))) {
+fn run(
+    mut checks: Vec<&'static Check>,
+    options: Options,
+    root: &Path,
+) -> Vec<(&'static str, Outcome)> {
+    let missing = setup::prepare(&checks, root, options.long);
+    let run_one = |check: &Check| {
+        let run = || missing.skip(check).unwrap_or_else(|| (check.run)(root, options));
+        report(check.name, options, run)
+    };
+    let stage = |check: &Check| check.stage(options);
+    checks.sort_by_key(|check| stage(check));
+    let mut outcomes = Vec::new();
+    for group in checks.chunk_by(|a, b| stage(a) == stage(b) && stage(a) != Stage::Alone) {
+        let names: Vec<_> = group.iter().map(|check| check.name).collect();
+        println!("Running {}", names.join(", "));
+        std::thread::scope(|scope| {
+            let threads: Vec<_> = group.iter().map(|one| scope.spawn(|| run_one(one))).collect();
+            for thread in threads {
+                outcomes.push(thread.join().expect("a check does not panic"));
+            }
+        });
+        if options.stop && outcomes.iter().any(|(_, outcome)| outcome.is_failure()) {
             break;
         }
     }
-    for (name, running) in beside {
-        outcomes.push(report(name, || running.join().expect("a check does not panic")));
-    }
-    println!("{}", summary(&outcomes));
-    let failed = |(_, outcome): &(&str, Outcome)| matches!(outcome, Outcome::Failed { .. });
-    if outcomes.iter().any(failed) { ExitCode::FAILURE } else { ExitCode::SUCCESS }
+    outcomes
 }
 
-/// Prints the line of a check: its name, and then how it ended and how many seconds it took.
-fn report(name: &str, end: impl FnOnce() -> (Outcome, f64)) -> (&str, Outcome) {
-    print!("{name:<9} ");
-    // A line that is not seen early is only seen late.
-    let _ = std::io::stdout().flush();
-    let (outcome, seconds) = end();
-    println!("{}", line(&outcome, seconds));
-    if let Outcome::Failed { output } = &outcome {
-        println!("{}", step::tail(output));
-    }
+/// Runs a check, and prints its outcome, its times and its slowest tests.
+fn report(name: &str, options: Options, run: impl FnOnce() -> Outcome) -> (&str, Outcome) {
+    let (outcome, usage) = usage::measure(run);
+    let outcome = if options.strict { outcome.strict() } else { outcome };
+    let text = match &outcome {
+        Outcome::Passed => format!("passed  {usage}"),
+        Outcome::Measured { figures } => format!("passed  {usage}\n{}", figures.trim_end()),
+        Outcome::Failed { output } => format!("FAILED  {usage}\n{}", step::tail(output)),
+        Outcome::Skipped { why } => format!("skipped: {why}"),
+    };
+    println!("{name:<9} {text}");
     (name, outcome)
 }
 
-fn line(outcome: &Outcome, seconds: f64) -> String {
-    match outcome {
-        Outcome::Passed => format!("passed  {seconds:7.1} s"),
-        Outcome::Measured { figures } => format!("passed  {seconds:7.1} s\n{}", figures.trim_end()),
-        Outcome::Failed { .. } => format!("FAILED  {seconds:7.1} s"),
-        Outcome::Skipped { why } => format!("skipped: {why}"),
-    }
+fn finish(outcomes: &[(&str, Outcome)]) -> ExitCode {
+    // It exists only if JavaScript tests ran.
+    let _ = std::fs::remove_dir_all(js::run_folder(&root()));
+    println!("{}", summary(outcomes));
+    let has_failed = outcomes.iter().any(|(_, outcome)| outcome.is_failure());
+    if has_failed { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }
 
 /// The last line: how many passed and failed, and which did not pass.
@@ -180,7 +213,7 @@ fn summary(outcomes: &[(&str, Outcome)]) -> String {
         outcomes.iter().filter(|(_, outcome)| wanted(outcome)).map(|(name, _)| *name).collect()
     };
     let passed = names(|outcome| matches!(outcome, Outcome::Passed | Outcome::Measured { .. }));
-    let failed = names(|outcome| matches!(outcome, Outcome::Failed { .. }));
+    let failed = names(Outcome::is_failure);
     let skipped = names(|outcome| matches!(outcome, Outcome::Skipped { .. }));
     let mut text = format!("{} passed, {} failed", passed.len(), failed.len());
     if !skipped.is_empty() {
@@ -199,7 +232,7 @@ mod tests {
     fn names(request: Request) -> (Vec<&'static str>, Options) {
         match request {
             Request::Run(checks, options) => (checks.iter().map(|one| one.name).collect(), options),
-            Request::Setup(..) | Request::List => (Vec::new(), Options::default()),
+            _ => (Vec::new(), Options::default()),
         }
     }
 
@@ -245,6 +278,18 @@ mod tests {
         let (sim, options) = names(ask(&["sim", "--seeds", "3..9"]).unwrap());
         assert_eq!((sim, options.seeds), (vec!["sim"], Some((3, 9))));
         assert_eq!(ask(&["sim", "--seeds", "3"]), Err("--seeds 3".to_owned()));
+    }
+
+    #[test]
+    fn a_filter_may_be_the_name_of_a_command_or_check() {
+        let options = Options { long: true, jobs: Some(2), ..Options::default() };
+        let test = Request::Test { name: "it".to_owned(), filter: "list".to_owned(), options };
+        assert_eq!(ask(&["nightly", "test", "it", "list", "--jobs", "2"]), Ok(test));
+        let stress = Request::Stress { filter: "setup,a".to_owned(), options: Options::default() };
+        assert_eq!(ask(&["stress", "setup", "a"]), Ok(stress));
+        for invalid in [&["test"][..], &["stress"], &["test", "it", "--x"], &["--jobs", "0"]] {
+            assert!(ask(invalid).is_err(), "{invalid:?}");
+        }
     }
 
     #[test]

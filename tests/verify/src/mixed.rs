@@ -1,12 +1,12 @@
 //! Builds the latest release from Git history, and syncs it with this build.
 
 use crate::Options;
-use crate::build::{self, target, with_settings, workspace};
+use crate::build::{self, target, workspace};
 use crate::step::{Outcome, Step, all};
 use std::path::Path;
 
 /// The commit of the latest release.
-const RELEASE: &str = "30379e53";
+const RELEASE: &str = "250cd8e3";
 
 /// Names the release's binary for the test. If the caller sets it, the release is not built.
 const VARIABLE: &str = "RHIZOME_RELEASE_PROGRAM";
@@ -26,7 +26,7 @@ pub fn run(root: &Path, options: Options) -> Outcome {
             .with(&["--manifest-path", &format!("{folder}/Cargo.toml")])
             .with(&["--target-dir", &format!("{folder}/target")]);
         steps.push(Step::program("sh").with(&["-c", EXTRACT, &folder, RELEASE]));
-        steps.push(with_settings(compile));
+        steps.push(compile.set("CARGO_INCREMENTAL", "0").set("CARGO_PROFILE_DEV_DEBUG", "0"));
         format!("{folder}/target/debug/rhizome").into()
     });
     let test = workspace("test").with(&["--test", "it", "--", "the_release_syncs"]);

@@ -6,7 +6,8 @@ const SKIP: &str = " # SKIP";
 const MISSING_TOOL: &[&str] = &["not installed", "no Chromium", "no rhizome"];
 
 /// Prefixes of lines that only report progress or success.
-const PROGRESS: &[&str] = &["TAP version ", "# Subtest: ", "1..", "test result: ok."];
+const PROGRESS: &[&str] =
+    &["TAP version ", "# Subtest: ", "1..", "test result: ok.", r#"{"reason":"#];
 
 /// The lines that report a skipped test, indented.
 pub fn skips(output: &str) -> String {

@@ -20,7 +20,5 @@ pub fn release(root: &Path, options: Options) -> Outcome {
 }
 
 fn cross(action: &str, target: &str) -> Step {
-    Step::program("bash")
-        .with(&["trunk/cli/package/cross.sh", action, target, "--quiet"])
-        .set_default("CARGO_PROFILE_DEV_DEBUG", "0")
+    Step::program("bash").with(&["trunk/cli/package/cross.sh", action, target, "--quiet"])
 }

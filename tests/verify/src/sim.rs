@@ -5,7 +5,9 @@
 
 use crate::Options;
 use crate::build::{self, target};
-use crate::step::{Outcome, Step, all, each};
+use crate::network::Network;
+use crate::queue::{self, Job, Load};
+use crate::step::{Outcome, Step, all};
 use std::ffi::OsString;
 use std::path::Path;
 
@@ -67,10 +69,14 @@ const PLANTED_SEEDS: u64 = 500;
 pub fn run(root: &Path, options: Options) -> Outcome {
     let steps = steps(&target(root), options);
     let (build, sweeps) = steps.split_at(1);
+    let job = |step: &Step| Job {
+        name: step.to_string(),
+        step: step.clone(),
+        load: Load::Medium,
+        network: Network::Shared,
+    };
     match all(build, root, options.long) {
-        // A night's run is to find all that it can.
-        Outcome::Passed if options.long && !options.stop => each(sweeps, root, true),
-        Outcome::Passed => all(sweeps, root, options.long),
+        Outcome::Passed => queue::run(&sweeps.iter().map(job).collect::<Vec<_>>(), root, options),
         other => other,
     }
 }
@@ -97,7 +103,7 @@ fn steps(target: &OsString, options: Options) -> Vec<Step> {
         false => (build, "debug"),
     };
     let program = Path::new(target).join(profile).join(PROGRAM);
-    let program = Step::program(program).nice(19);
+    let program = Step::program(program);
     let mut steps = vec![build, program.clone().with(&["--listed"])];
     for worlds in WORLDS {
         let many = if options.long { worlds.long } else { worlds.daily };

@@ -1,9 +1,11 @@
 //! One command of a check: run to its end, its output kept for the case that it fails.
 
 use crate::output::{failures, is_tool_skip, skips};
+use crate::{process, usage};
 use std::ffi::OsString;
-use std::path::Path;
-use std::process::{Command, Stdio};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
 
 /// Most bytes of a failed check's output that are shown; the cause stands at the end.
 const OUTPUT_BYTES_MAX: usize = 64 * 1024;
@@ -38,6 +40,11 @@ pub enum Outcome {
 }
 
 impl Outcome {
+    /// Whether it ended with an error.
+    pub fn is_failure(&self) -> bool {
+        matches!(self, Self::Failed { .. })
+    }
+
     /// Turns a check or test that was skipped for a missing tool into a failure.
     #[must_use]
     pub fn strict(self) -> Self {
@@ -62,6 +69,10 @@ pub struct Step {
     arguments: Vec<OsString>,
     variables: Vec<(&'static str, OsString)>,
     says: Says,
+    /// The command line of the programs that start it, such as `nice`.
+    wrappers: Vec<OsString>,
+    folder: PathBuf,
+    timeout: Option<Duration>,
 }
 
 /// What a command says when all is well.
@@ -83,8 +94,15 @@ impl Step {
     /// Another program.
     #[must_use]
     pub fn program(program: impl Into<OsString>) -> Self {
-        let (arguments, variables) = (Vec::new(), Vec::new());
-        Self { program: program.into(), arguments, variables, says: Says::Anything }
+        Self {
+            program: program.into(),
+            arguments: Vec::new(),
+            variables: Vec::new(),
+            says: Says::Anything,
+            wrappers: Vec::new(),
+            folder: PathBuf::new(),
+            timeout: None,
+        }
     }
 
     /// Adds arguments.
@@ -101,19 +119,30 @@ impl Step {
         self
     }
 
-    /// Sets an environment variable unless the caller of `cargo verify` has set it.
-    #[must_use]
-    pub fn set_default(self, name: &'static str, value: &str) -> Self {
-        if std::env::var_os(name).is_some() { self } else { self.set(name, value) }
-    }
-
     /// Lowers the scheduling priority on Unix; 19 is the lowest.
     #[must_use]
-    pub fn nice(mut self, level: u8) -> Self {
-        if cfg!(unix) {
-            let program = std::mem::replace(&mut self.program, "nice".into());
-            self.arguments.splice(..0, ["-n".into(), level.to_string().into(), program]);
-        }
+    pub fn nice(self, level: u8) -> Self {
+        if cfg!(unix) { self.under(&["nice", "-n", &level.to_string()]) } else { self }
+    }
+
+    /// Starts it through a program that takes a command as its last arguments.
+    #[must_use]
+    pub fn under(mut self, wrapper: &[&str]) -> Self {
+        self.wrappers.splice(..0, wrapper.iter().map(OsString::from));
+        self
+    }
+
+    /// Runs it in another folder, which may be relative to the top folder.
+    #[must_use]
+    pub fn within(mut self, folder: impl Into<PathBuf>) -> Self {
+        self.folder = folder.into();
+        self
+    }
+
+    /// Kills it and its descendants after `timeout`.
+    #[must_use]
+    pub fn timeout(mut self, timeout: Duration) -> Self {
+        self.timeout = Some(timeout);
         self
     }
 
@@ -134,8 +163,24 @@ impl Step {
     /// Runs it in `root`; `long` asks tests for their long variants.
     #[must_use]
     pub fn run(&self, root: &Path, long: bool) -> Outcome {
-        let mut command = Command::new(&self.program);
-        command.args(&self.arguments).current_dir(root).stdin(Stdio::null());
+        match (self.execute(root, long), self.says) {
+            (Err(failure), _) => failure,
+            (Ok(output), Says::Anything) => passed(skips(&output)),
+            (Ok(output), Says::Nothing) if output.is_empty() => Outcome::Passed,
+            (Ok(output), Says::Nothing) => self.failure("unexpected output", &output),
+            (Ok(figures), Says::Figures) => Outcome::Measured { figures },
+        }
+    }
+
+    /// Runs it in `root`, and returns its output if it succeeds.
+    pub fn output(&self, root: &Path) -> Result<String, Outcome> {
+        self.execute(root, false)
+    }
+
+    fn execute(&self, root: &Path, long: bool) -> Result<String, Outcome> {
+        let mut words = self.wrappers.iter().chain([&self.program]).chain(&self.arguments);
+        let mut command = Command::new(words.next().expect("there is a program"));
+        command.args(words).current_dir(root.join(&self.folder));
         for name in cleared() {
             command.env_remove(name);
         }
@@ -144,21 +189,18 @@ impl Step {
         if long {
             command.env("RHIZOME_LONG", "1");
         }
-        match command.output() {
-            Ok(done) => {
-                let said = [done.stdout, done.stderr].concat();
-                let said = String::from_utf8_lossy(&said);
-                match (done.status.success(), self.says) {
-                    (true, Says::Anything) => passed(skips(&said)),
-                    (true, Says::Nothing) if said.is_empty() => Outcome::Passed,
-                    (true, Says::Figures) => Outcome::Measured { figures: said.into_owned() },
-                    _ => Outcome::Failed {
-                        output: format!("{self}: {}\n{}", done.status, failures(&said)),
-                    },
-                }
-            }
-            Err(error) => Outcome::Failed { output: format!("{self}: {error}") },
+        let finished =
+            process::run(command, self.timeout).map_err(|error| self.failure(error, ""))?;
+        usage::record_cpu(finished.cpu);
+        match finished.status {
+            Some(status) if status.success() => Ok(finished.output),
+            Some(status) => Err(self.failure(status, &finished.output)),
+            None => Err(self.failure("timed out", &finished.output)),
         }
+    }
+
+    fn failure(&self, cause: impl std::fmt::Display, output: &str) -> Outcome {
+        Outcome::Failed { output: format!("{self}: {cause}\n{}", failures(output)) }
     }
 }
 
@@ -205,9 +247,14 @@ pub fn all(steps: &[Step], root: &Path, long: bool) -> Outcome {
 /// Runs all `steps`, and fails with what those said that did.
 #[must_use]
 pub fn each(steps: &[Step], root: &Path, long: bool) -> Outcome {
+    combine(steps.iter().map(|step| step.run(root, long)))
+}
+
+/// One outcome for several, which fails with the output of each that failed.
+pub fn combine(outcomes: impl IntoIterator<Item = Outcome>) -> Outcome {
     let (mut said, mut failures) = (String::new(), Vec::new());
-    for step in steps {
-        match step.run(root, long) {
+    for outcome in outcomes {
+        match outcome {
             Outcome::Passed => {}
             Outcome::Measured { figures } => said += &figures,
             Outcome::Failed { output } => failures.push(output),

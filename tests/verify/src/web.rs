@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-/// The crates that must build. `tests/it/tests/tidy` compares this list with its table of crates.
+/// The crates that must build. `tests/tidy` compares this list with its table of crates.
 pub const PURE: &[&str] = &[
     "rhizome-block",
     "rhizome-rate",
@@ -79,10 +79,8 @@ fn build(root: &Path, options: Options) -> Outcome {
         Some(Toolchain::FromSources) => from_sources(&build),
         None => return Outcome::Skipped { why: "no wasm toolchain".to_owned() },
     };
-    // An incremental build would not be the module that is shipped and measured.
-    let step = step.set("CARGO_INCREMENTAL", "0");
-    // Below the tests that run meanwhile, but above other background checks: `js` waits for this.
-    step.nice(10).run(root, options.long)
+    // An incremental build, or one by Clippy, would not be the module that is shipped and measured.
+    step.set("CARGO_INCREMENTAL", "0").set("RUSTC_WORKSPACE_WRAPPER", "").run(root, options.long)
 }
 
 /// A setting by which the places of panics do not say where cargo keeps sources on this machine:
@@ -101,8 +99,6 @@ fn from_sources(build: &[&str]) -> Step {
         // Without what finds the lines of a panic, which takes longer to build than it helps.
         .with(&["-Z", "build-std-features=optimize_for_size"])
         .set("RUSTC", SYSTEM_RUSTC)
-        // Clippy, if it stands in for the compiler, is of another version.
-        .set("RUSTC_WORKSPACE_WRAPPER", "")
         .set("CARGO_TARGET_WASM32_UNKNOWN_UNKNOWN_LINKER", SYSTEM_LINKER)
         .set("RUSTC_BOOTSTRAP", "1")
         // Nobody reads in a page what a panic says, or where, and every visitor would load it.
