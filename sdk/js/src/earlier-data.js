@@ -6,6 +6,7 @@
 
 import { RhizomeError } from './error.js';
 import { become } from './linking.js';
+import { Owner } from './ownership.js';
 import { Pod } from './pod.js';
 import { toHex } from './spaces/replica/hex.js';
 import { loadReplica } from './wasm.js';
@@ -26,6 +27,9 @@ const DAMAGED = "Rhizome: this pod's storage is damaged, so at least one change 
 const LINKED = 'linked';
 const MOVING = 'moving';
 
+/** Instead of `LINKED`, if the app allowed the data to go to another account. */
+const MERGING = 'merging';
+
 /** The disk of the identity that a pod belongs to by now. */
 export async function latest(disk) {
   while (await orClose(disk, () => disk.note('joined'))) {
@@ -42,7 +46,7 @@ export async function latest(disk) {
  */
 export async function openPod(disk, isJoining = () => false) {
   const joins = await orClose(disk, () => disk.note('joins'));
-  if (!joins || (joins === LINKED && (await isJoining()))) return Pod.open(disk);
+  if (!joins || (joins !== MOVING && (await isJoining()))) return Pod.open(disk);
   try {
     const pod = await goOver(disk, await latest(await disk.next()), OPENING);
     if (pod) return pod;
@@ -90,21 +94,23 @@ async function joinHere(disk, invitation) {
 
 /** Becomes a device beside what a disk has, and goes over to it if that can be. */
 async function joinBeside(disk, invitation) {
-  return goOver(disk, await becomeBeside(disk, invitation), JOINING);
+  return goOver(disk, await becomeBeside(disk, invitation, () => Owner.of(disk)), JOINING);
 }
 
 /**
  * Becomes a device beside a pod that others go on using, and waits for the documents of that identity: then
  * it takes a moment to go over, which whoever opens the pod next does. Of its disk this needs `next` and `keepNote`.
+ * `owner` resolves with the pod's current `Owner`.
  */
-export async function prepare(disk, invitation) {
-  const pod = await openCurrent(await becomeBeside(disk, invitation), JOINING);
+export async function prepare(disk, invitation, owner) {
+  const pod = await openCurrent(await becomeBeside(disk, invitation, owner), JOINING);
   if (!pod) throw outOfReach();
   await pod.close();
 }
 
 /** Becomes a device on the first free disk behind this one, which notes it. */
-async function becomeBeside(disk, invitation) {
+async function becomeBeside(disk, invitation, owner) {
+  const isMerge = invitation.merge === true;
   // Identities that it joined before, and never went over to.
   const passed = [];
   let next = await disk.next();
@@ -114,9 +120,9 @@ async function becomeBeside(disk, invitation) {
       next = undefined;
       next = await passed.at(-1).next();
     }
-    await become(next, invitation);
+    await become(next, invitation, async (genesis) => isMerge || (await owner()).check(genesis));
     for (const one of passed) await one.keepNote('joined', 'yes');
-    await disk.keepNote('joins', LINKED);
+    await disk.keepNote('joins', isMerge ? MERGING : LINKED);
     return next;
   } catch (error) {
     next?.close();
@@ -136,8 +142,10 @@ async function openCurrent(disk, patience) {
 
 /** Writes what one disk has into the identity of the next, and opens that; nothing if it has to wait. */
 async function goOver(disk, next, patience) {
+  const joins = await disk.note('joins');
+  if (joins === LINKED) await orClose(next, () => checkOwner(disk, next));
   // What was there when it began to move is there still.
-  const isMoving = (await disk.note('joins')) === MOVING;
+  const isMoving = joins === MOVING;
   const pod = await (isMoving ? Pod.open(next) : openCurrent(next, patience));
   if (!pod) return undefined;
   try {
@@ -156,6 +164,17 @@ async function goOver(disk, next, patience) {
   }
   disk.close();
   return pod;
+}
+
+/** A guest may have signed up since it was linked. The link is then abandoned. */
+async function checkOwner(disk, next) {
+  const [owner, { genesis }] = [await Owner.of(disk), await next.identity()];
+  try {
+    owner.check(genesis);
+  } catch (error) {
+    await disk.keepNote('joins', '');
+    throw error;
+  }
 }
 
 async function bringAlong(disk, pod) {

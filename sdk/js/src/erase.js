@@ -3,13 +3,12 @@
 /** @import { OpenPod } from './open-pod.js' */
 /**
  * @typedef {object} Storage
- * @property {() => Promise<boolean>} [isShared]
- * @property {(opened: () => void) => () => void} [watchTabs]
- * @property {(check: () => void) => Promise<void>} erase Calls `check` once no tab can write.
+ * @property {(close: () => Promise<void>, force: boolean) => Promise<void>} erase Deletes the
+ *   replica once `close` has resolved.
  */
-import { RhizomeError } from './error.js';
+import { RhizomeError, signedOut } from './error.js';
 
-/** Requests in flight and closing tabs get two seconds to finish. */
+/** Requests in flight get two seconds to finish. */
 const ATTEMPTS = 20;
 const RETRY_MS = 100;
 
@@ -21,33 +20,22 @@ const CHECKS = ['replica.overview', 'attachment.pending', 'space.holdings'];
  * @param {boolean} force
  */
 export async function erase(pod, storage, force) {
-  let hasNewTab = false;
-  const unwatch = storage?.watchTabs?.(() => (hasNewTab = true));
-  try {
-    await closeWhenIdle(pod, storage, force);
-    await storage?.erase(() => {
-      // That tab may have written after the checks, and closed again.
-      if (hasNewTab && !force) throw aborted('another tab opened the pod; reopen it and retry');
-    });
-  } finally {
-    unwatch?.();
-  }
+  const close = () => closeWhenIdle(pod, force);
+  await (storage ? storage.erase(close, force) : close());
 }
 
-/** @param {string} message */
-const aborted = (message) => new RhizomeError({ code: 'aborted', id: 'RZ-0109', message });
-
-/** @type {typeof erase} */
-async function closeWhenIdle(pod, storage, force) {
-  for (let attempt = 1; ; attempt += 1) {
-    const isShared = await storage?.isShared?.();
+/** @param {OpenPod} pod @param {boolean} force */
+async function closeWhenIdle(pod, force) {
+  // The name may belong to the next user by now.
+  if (pod._tabs?.isSignedOut) throw signedOut();
+  for (let attempt = 1; !force; attempt += 1) {
+    const token = pod._tabs && (await pod._tabs.activity());
     const finished = pod._finished;
-    const isSafe = force || (await checkSynced(pod, attempt === ATTEMPTS));
+    const isSafe = await checkSynced(pod, attempt === ATTEMPTS);
     // Any other request that overlapped the checks may have written something.
-    if (isSafe && !isShared && (force || pod._started === finished + CHECKS.length)) break;
-    if (attempt === ATTEMPTS) {
-      throw aborted(isShared ? 'the pod is open in another tab' : 'requests are in flight');
-    }
+    const isIdle = pod._started === finished + CHECKS.length;
+    if (isSafe && isIdle && (!pod._tabs || (await pod._tabs.endAllIfIdle(token)))) break;
+    if (attempt === ATTEMPTS) throw RhizomeError.aborted('requests are in flight');
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
   pod._isErased = true;

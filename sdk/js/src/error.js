@@ -22,6 +22,11 @@ export class RhizomeError extends Error {
     return new RhizomeError({ code: 'invalid-argument', id: 'RZ-0104', message });
   }
 
+  /** An operation that lost to a concurrent one, and can be repeated. */
+  static aborted(message) {
+    return new RhizomeError({ code: 'aborted', id: 'RZ-0109', message });
+  }
+
   /** Something that the state does not allow. */
   static precondition(message, hint) {
     return new RhizomeError({ code: 'failed-precondition', id: 'RZ-0108', message, hint });
@@ -63,8 +68,32 @@ function isStorage(error) {
   return typeof DOMException === 'function' && error instanceof DOMException;
 }
 
+/** An error in the form of the local API. */
+export function errorJson(error) {
+  const { code = 'internal', id = 'RZ-0001', message = String(error), hint } = told(error) ?? {};
+  return { code, id, message, hint };
+}
+
+/** The local API's response to a request that failed. */
+export const refusal = (error) => JSON.stringify({ ok: false, error: errorJson(error) });
+
+/** The data of a parsed response. Throws its error. */
+export function dataOf({ data, error }) {
+  if (error) throw new RhizomeError(error);
+  return data;
+}
+
+export const closed = (message = 'cannot run the request: the pod was closed') => RhizomeError.precondition(message);
+
+/** The error of every other handle and tab after a sign-out. */
+export function signedOut() {
+  const message = 'cannot use the pod: the user signed out';
+  const hint = 'reload the page';
+  return new RhizomeError({ code: 'unauthenticated', id: 'RZ-0101', message, hint });
+}
+
 /** What a transaction hears whose reads may be of another identity than its writes would be. */
 export function wentOver() {
   const message = 'transaction aborted: the pod reconnected and may have switched to another identity';
-  return new RhizomeError({ code: 'aborted', id: 'RZ-0109', message });
+  return RhizomeError.aborted(message);
 }

@@ -61,6 +61,11 @@ export interface Invitation {
   onApproved?: (identityName: string) => void;
   /** Cancels linking, unless the other device has approved it already. */
   signal?: AbortSignal;
+  /**
+   * Lets a replica of another account enter this one, which takes over its documents and spaces.
+   * Without it, that rejects with `failed-precondition`. Only for two accounts of one person.
+   */
+  merge?: boolean;
   /** The words that `rhizome device link` shows on another device. */
   code: string;
   /** What this device is called. */
@@ -99,9 +104,9 @@ export class Rhizome {
    * tabs share. Without a name it is in memory.
    */
   static open(name?: string): Promise<Rhizome>;
-  /** Opens a pod as a device of an identity that exists. Documents it has already come along. */
+  /** Opens a pod as a device of an identity that exists. A guest's data is carried over. */
   static join(name: string | undefined, invitation: Invitation): Promise<Rhizome>;
-  /** Opens a pod as a new admin device of an account. Its documents are carried over. */
+  /** Opens a pod as a new admin device of an account. A guest's data is carried over. */
   static signIn(name: string | undefined, options: SignInOptions): Promise<Rhizome>;
   /** Sign-up, recovery and devices, for users without a native pod. */
   readonly account: Account;
@@ -128,9 +133,9 @@ export class Rhizome {
   /** Drops all earlier versions, on an unlinked device or an account's admin; resolves with how many bytes that gave back. */
   forgetHistory(): Promise<number>;
   /**
-   * Closes the pod and deletes this device's copy, with its keys and spaces. Rejects and stays open
-   * with `failed-precondition` if data exists only here, unless `force` is set, and with `aborted`
-   * if the pod is in use.
+   * Closes the pod and deletes this device's copy, with its keys and spaces. Other handles and tabs
+   * then fail with `unauthenticated`. Unless `force` is set, it rejects and all stay open: with
+   * `failed-precondition` if data exists only here, and with `aborted` if writes are in flight.
    */
   erase(options?: { force?: boolean }): Promise<void>;
   close(): Promise<void>;

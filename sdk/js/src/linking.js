@@ -23,9 +23,12 @@ const SILENCE_MS = 20_000;
 /** How long it is tried to reach again one that had answered: a pod that is done with its code listens no more. */
 const REACH_AGAIN_MS = 120_000;
 
-/** Makes an empty disk that of a device of the identity; resolves once that is stored. */
-export async function become(disk, { code, as = 'Browser', address = addressIn(code) ?? HERE, showDigits, onApproved, signal, enroll }) {
-  if (enroll) return settle(disk, await enroll());
+/**
+ * Makes an empty disk that of a device of the identity; resolves once that is stored. `check` gets the
+ * identity's genesis record before that, and rejects to refuse it.
+ */
+export async function become(disk, { code, as = 'Browser', address = addressIn(code) ?? HERE, showDigits, onApproved, signal, enroll }, check) {
+  if (enroll) return settle(disk, await enroll(check));
   const wasm = await loadReplica();
   let joining;
   try {
@@ -33,7 +36,7 @@ export async function become(disk, { code, as = 'Browser', address = addressIn(c
   } catch (error) {
     throw told(error);
   }
-  const linking = new Linking(disk, joining, { address, showDigits, onApproved });
+  const linking = new Linking(disk, joining, { address, showDigits, onApproved, check });
   const cancel = () => linking.cancel();
   signal?.addEventListener('abort', cancel);
   if (signal?.aborted) cancel();
@@ -85,8 +88,8 @@ class Linking {
   /** Explains a failed connection, until one has opened. */
   #checkPermission;
 
-  constructor(disk, joining, { address, showDigits, onApproved }) {
-    Object.assign(this, { disk, joining, address, showDigits, onApproved });
+  constructor(disk, joining, { address, showDigits, onApproved, check }) {
+    Object.assign(this, { disk, joining, address, showDigits, onApproved, check });
     this.#checkPermission = localNetworkCheck('Rhizome.join', address);
     this.done = new Promise((resolve, reject) => (this.#finish = { resolve, reject }));
     this.#open();
@@ -146,6 +149,7 @@ class Linking {
     if (say && this.#socket.readyState === OPEN) this.#socket.send(say);
     if (digits) this.showDigits?.(digits);
     if (genesis) {
+      await this.check?.(genesis);
       // What is stored precedes what is said.
       const { keys, records, device, others } = step;
       await settle(this.disk, { genesis, keys, records, device, others, address: this.address });

@@ -1,6 +1,6 @@
 // What both faces of the package ask of an open pod. It knows neither, so a page loads only the one that it imports.
 
-import { RhizomeError } from './error.js';
+import { closed, dataOf } from './error.js';
 import { opaque } from './opaque.js';
 import { parse } from './values.js';
 
@@ -25,14 +25,10 @@ export class OpenPod {
 
   /** Answers a request of the local API (`docs/format/local-api.md`), given as JSON. */
   async ask(method, request) {
-    if (this._isErased) {
-      throw RhizomeError.precondition('cannot run the request: the pod was closed');
-    }
+    if (this._isErased) throw closed();
     this._started += 1;
     try {
-      const { data, error } = parse(await this.#seat.ask(method, request));
-      if (error) throw new RhizomeError(error);
-      return data;
+      return dataOf(parse(await this.#seat.ask(method, request)));
     } finally {
       this._finished += 1;
     }
@@ -65,11 +61,14 @@ export class OpenPod {
     return this.#seat.source;
   }
 
+  /** The seat, if other handles and tabs may share the replica. For `erase.js`. */
+  get _tabs() {
+    return this.#seat.endAllIfIdle ? this.#seat : undefined;
+  }
+
   /** @private The bytes of the identity's genesis record. */
   async _genesis() {
-    const { data, error } = JSON.parse(await this.#seat.genesis());
-    if (error) throw new RhizomeError(error);
-    return Uint8Array.from(data);
+    return Uint8Array.from(dataOf(JSON.parse(await this.#seat.genesis())));
   }
 
   /** @private Has connections to others, or none until it is told otherwise. */

@@ -2,7 +2,7 @@
 
 import { Connection, OPEN } from './connection.js';
 import { release } from './disks/release.js';
-import { RhizomeError, told } from './error.js';
+import { closed, errorJson, refusal, told } from './error.js';
 import { Fairness } from './fair.js';
 import { GroupCommit, mayLinger } from './group-commit.js';
 import { soon } from './isolated.js';
@@ -265,7 +265,7 @@ export class Pod {
   #open() {
     this.#requests.flush();
     if (this.#replica) return this.#replica;
-    throw RhizomeError.precondition('cannot run the request: the pod was closed');
+    throw closed();
   }
 
   /** The disk lost what it had taken: only what it still has counts. */
@@ -595,17 +595,6 @@ async function peersOf(disk) {
     console.error('Rhizome: cannot sync: the saved peer addresses are corrupt. Link this device again.');
     return [];
   }
-}
-
-/** The answer to whoever wrote what the disk did not keep. */
-function refusal(error) {
-  return JSON.stringify({ ok: false, error: errorJson(error) });
-}
-
-/** An error in the form of the local API. */
-function errorJson(error) {
-  const { code = 'internal', id = 'RZ-0001', message = String(error), hint } = told(error) ?? {};
-  return { code, id, message, hint };
 }
 
 /** Soon, without keeping a program alive for it. */

@@ -49,13 +49,13 @@ export class Rhizome extends OpenPod {
    * Opens a pod as a device of an identity that exists. `rhizome device link` on another device
    * shows the `code`; `showDigits` gets the six digits that the person types there. `as` is what
    * this device is called, `address` where the other pod is reached, if not on this computer. What
-   * the pod held before is there as well when this resolves.
+   * the pod held before is there as well when this resolves. Another account's data needs `merge`.
    */
-  static async join(name, { code, as, address, showDigits, onApproved, signal }) {
-    return Rhizome.#open(name, { code, as, address, showDigits, onApproved, signal });
+  static async join(name, { code, as, address, showDigits, onApproved, signal, merge }) {
+    return Rhizome.#open(name, { code, as, address, showDigits, onApproved, signal, merge });
   }
 
-  /** Opens a pod as a new admin device of an account. Its documents are carried over. */
+  /** Opens a pod as a new admin device of an account. A guest's data is carried over. */
   static async signIn(name, options) {
     const open = (invitation) => Rhizome.#open(name, invitation);
     return during('Rhizome.signIn', async () => (await loadAccount()).signIn(options ?? {}, open));

@@ -57,6 +57,7 @@ async function start() {
 
 /** @param {Replica} replica */
 async function showApp(replica) {
+  replica.onErased(() => location.replace(location.pathname));
   const backend = await replicaBackend(replica);
   const monitor = new Monitor(backend, await backend.call('status', {}));
   startShell(newRoot(), backend, monitor, layoutFor(replica, monitor.status));

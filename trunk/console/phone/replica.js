@@ -61,7 +61,11 @@ export class Replica {
       localStorage.setItem(IDENTITY_NAME, name);
       invitation.onApproved?.(name);
     };
-    const replica = new Replica(await open({ ...invitation, onApproved }));
+    const seat = await open({ ...invitation, onApproved }).catch((error) => {
+      if (error.id === 'RZ-0108') rethrowPlain(error);
+      throw error;
+    });
+    const replica = new Replica(seat);
     await replica.#awaitCheckpoint();
     return replica;
   }
@@ -209,7 +213,14 @@ export class Replica {
     return { ask, status: () => ask('replica.status', '{}') };
   }
 
-  /** Deletes the keys and documents. If another tab prevents that, the replica stays usable. */
+  /** @param {() => void} listener Called after another tab has erased the replica. */
+  onErased(listener) {
+    /** @param {{ code: string }} error */
+    const fail = (error) => error.code === 'unauthenticated' && listener();
+    new OpenPod(this.#seat).watchStatus(() => {}, fail);
+  }
+
+  /** Deletes the keys and documents, and ends other tabs. If that fails, the replica stays usable. */
   async erase() {
     await this.#seat.close();
     try {

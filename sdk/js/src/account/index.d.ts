@@ -37,6 +37,11 @@ export interface SignInOptions {
   kit: Kit;
   /** The name of this device. */
   as?: string;
+  /**
+   * Lets a replica of another account enter this one, which takes over its documents and spaces.
+   * Without it, that rejects with `failed-precondition`. Only for two accounts of one person.
+   */
+  merge?: boolean;
 }
 
 export interface Passkey {

@@ -11,9 +11,9 @@ import { untilCaughtUp } from './steps.js';
 
 /**
  * @param {SignInOptions} options
- * @param {(invitation: { enroll: () => Promise<object> }) => Promise<OpenPod>} open
+ * @param {(invitation: { enroll: () => Promise<object>, merge?: boolean }) => Promise<OpenPod>} open
  */
-export async function signIn({ link, kit, as = 'Browser' }, open) {
+export async function signIn({ link, kit, as = 'Browser', merge }, open) {
   // A temporary replica makes the requests, so a refusal leaves the site's storage untouched.
   const caller = new OpenPod(await Pod.open(new MemoryDisk()));
   let pod;
@@ -22,13 +22,15 @@ export async function signIn({ link, kit, as = 'Browser' }, open) {
     const words = await wordsOf(caller, kit, host);
     const fields = { kit: words, identity: await call(caller, host, 'find', { kit: words }) };
     const found = await call(caller, host, 'recover', { ...fields, name: as });
-    const enroll = async () => {
-      await call(caller, host, 'admit', { ...fields, record: found.records.at(-1) });
+    /** @param {(genesis: Uint8Array) => Promise<void>} [check] Rejects to refuse the account. */
+    const enroll = async (check) => {
       const [genesis, keys] = [found.genesis, found.keys].map(fromHex);
+      await check?.(genesis);
+      await call(caller, host, 'admit', { ...fields, record: found.records.at(-1) });
       const records = found.records.map(fromHex);
       return { genesis, keys, records, device: found.device, address: host.address };
     };
-    pod = await open({ enroll });
+    pod = await open({ enroll, merge });
     // An account whose documents have not arrived must not look empty.
     await untilCaughtUp(pod);
     return pod;

@@ -178,7 +178,12 @@ export class Auth {
   async #follow(records, profile) {
     this.#unwatch();
     this.#creationTime = await creationTime(records);
-    this.#unwatch = await records.watch(await profilePath(records), (fields) => this.#show(/** @type {Profile} */ (fields)));
+    this.#unwatch = await records.watch(
+      await profilePath(records),
+      (fields) => this.#show(/** @type {Profile} */ (fields)),
+      // Erasing the pod signs its user out in every tab.
+      (error) => (error.code === 'unauthenticated' ? this.signOut() : console.error(error)),
+    );
     return this.#show(profile);
   }
 

@@ -4,50 +4,62 @@ import { RhizomeError } from '../error.js';
 import { devServer } from '../neighbours.js';
 import { NEXT, SPACE, deleteDatabase } from './indexeddb.js';
 
-/** A tab releases its lock shortly after closing the pod. */
-const LOCK_TIMEOUT_MS = 3_000;
+/** The leading tab releases its lock once it has closed the pod. */
+const LOCK_TIMEOUT_MS = 10_000;
 
-/** Each tab holds a lock that is named after the pod, followed by a slash and a UUID. */
-const TAB_SUFFIX_LENGTH = 37;
+/** The kind of the broadcast that ends every handle of a pod. */
+export const SIGNED_OUT = 'signed-out';
+
+/** @param {string} storage */
+const erasingLock = (storage) => `${storage}\nerasing`;
 
 /** @param {string} pod */
 const storageName = (pod) => `rhizome/${devServer()?.nameOf(pod) ?? pod}`;
 
 /** @param {string} pod */
 export const storageOf = (pod) => ({
-  erase: (/** @type {() => void} */ check) => eraseDatabases(pod, check),
-  /** @param {() => void} opened */
-  watchTabs(opened) {
-    const channel = new BroadcastChannel(storageName(pod));
-    channel.onmessage = ({ data }) => data.kind === 'hello' && opened();
-    return () => channel.close();
-  },
-  async isShared() {
-    const { held = [] } = await navigator.locks.query();
-    const tabs = held.filter(({ name }) => name?.slice(0, -TAB_SUFFIX_LENGTH) === storageName(pod));
-    return tabs.length > 1;
-  },
+  /** @param {() => Promise<void>} close @param {boolean} force */
+  erase: (close, force) => eraseDatabases(pod, close, force),
 });
 
 /**
- * Fails without deleting anything if a tab has the pod open.
+ * Runs `action` once no tab is erasing the storage.
+ * @param {string} storage @param {() => unknown} action
+ */
+export function afterErasing(storage, action) {
+  return navigator.locks.request(erasingLock(storage), { mode: 'shared' }, action);
+}
+
+/**
+ * Ends the pod's handles in all tabs, and deletes it. New handles wait, and get an empty pod.
+ * Fails without deleting anything if a tab keeps the pod open, as one with an older SDK does.
  *
  * @param {string} pod
- * @param {() => void} [check] Throws to prevent the deletion.
+ * @param {() => Promise<void>} [close] Closes the caller's handle, or rejects to change nothing.
+ * @param {boolean} [force] Whether to delete writes that were made after `close`.
  */
-export async function eraseDatabases(pod, check) {
+export async function eraseDatabases(pod, close, force = true) {
   const first = storageName(pod);
-  const signal = AbortSignal.timeout(LOCK_TIMEOUT_MS);
-  try {
-    await navigator.locks.request(first, { signal }, async () => {
-      const names = (await indexedDB.databases()).map(({ name }) => name ?? '');
-      check?.();
-      // Each identity that the pod joined, and each space, has its own database.
-      const own = names.filter((name) => name === first || [NEXT, SPACE].some((kind) => name.startsWith(first + kind)));
-      for (const name of own.sort().reverse()) await deleteDatabase(name);
-    });
-  } catch (error) {
-    if (error !== signal.reason) throw error;
-    throw RhizomeError.precondition(`cannot erase '${pod}': it is open in another tab`, "close the app's other tabs");
-  }
+  const inUse = () => RhizomeError.precondition(`cannot erase '${pod}': it is open in another tab`, "close the app's other tabs");
+  await navigator.locks.request(erasingLock(first), async () => {
+    await close?.();
+    const [channel, signal] = [new BroadcastChannel(first), AbortSignal.timeout(LOCK_TIMEOUT_MS)];
+    let hasNewLeader = false;
+    channel.onmessage = ({ data }) => (hasNewLeader ||= data.kind === 'leads' && !data.to);
+    channel.postMessage({ kind: SIGNED_OUT });
+    try {
+      await navigator.locks.request(first, { signal }, async () => {
+        const names = (await indexedDB.databases()).map(({ name }) => name ?? '');
+        // That tab may have written after the checks, and closed again.
+        if (hasNewLeader && !force) throw inUse();
+        // Each identity that the pod joined, and each space, has its own database.
+        const own = names.filter((name) => name === first || [NEXT, SPACE].some((kind) => name.startsWith(first + kind)));
+        for (const name of own.sort().reverse()) await deleteDatabase(name);
+      });
+    } catch (error) {
+      throw error === signal.reason ? inUse() : error;
+    } finally {
+      channel.close();
+    }
+  });
 }

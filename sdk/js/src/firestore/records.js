@@ -110,11 +110,12 @@ export class Records {
    *
    * @param {string} path
    * @param {(fields: unknown) => void} changed
+   * @param {(error: { code: string }) => void} failed
    * @returns {Promise<() => void>} the unsubscribe function
    */
-  async watch(path, changed) {
+  async watch(path, changed, failed) {
     /** @param {{ changes: { fields: object }[] }} event */
     const receive = ({ changes }) => changes.forEach(({ fields }) => changed(decodeFields(fields, TAGS)));
-    return (await this.#backend()).watch(JSON.stringify({ app: this.#app, path }), receive, console.error);
+    return (await this.#backend()).watch(JSON.stringify({ app: this.#app, path }), receive, failed);
   }
 }

@@ -25,7 +25,7 @@ export async function openSeat(folder, linking) {
 /** Resolves the path now, because the working directory may change before the pod is erased. */
 export function storageOf(folder) {
   const path = resolve(folder);
-  return { erase: () => eraseFolder(path) };
+  return { erase: (close) => close().then(() => eraseFolder(path)) };
 }
 
 /** One folder per space. They stay in place when the pod is linked to another identity. */

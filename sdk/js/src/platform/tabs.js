@@ -4,25 +4,30 @@
 // The browser's locks say who leads, and who still lives. A write that was done and not answered is
 // not done twice: its answer lies on the disk with it.
 
+import { SIGNED_OUT, afterErasing } from '../disks/erase-indexeddb.js';
 import { BrowserDisk, cleared, spaceDatabases } from '../disks/indexeddb.js';
 import { joinPod, latest, openPod, outOfReach, prepare } from '../earlier-data.js';
-import { RhizomeError, told, wentOver } from '../error.js';
+import { RhizomeError, closed, dataOf, refusal, signedOut, told, wentOver } from '../error.js';
 import { soon } from '../isolated.js';
 import { joinDevServer } from '../linking.js';
 import { devServer } from '../neighbours.js';
+import { Owner } from '../ownership.js';
 import { Router } from '../spaces/replica/router.js';
 import { loadReplica } from '../wasm.js';
+import { WriteActivity } from './write-activity.js';
 
 /** Questions among tabs, which the local API does not know. */
 const STANDING = 'standing';
 const BEHIND = 'behind';
 const GENESIS = 'genesis';
+const ACTIVITY = 'activity';
+const END_ALL = 'end-all';
 
 /** Marks a method, so that a leader with an older SDK refuses it instead of ignoring its `space`. */
 const IN_SPACE = ' in a space';
 
 /** Requests that are safe to repeat without the leader's record of its answers. */
-const READS = /^(standing|genesis|\w+\.(get|query|aggregate|read|list|show|history|search|changes|status))\b/;
+const READS = /^(standing|genesis|activity|\w+\.(get|query|aggregate|read|list|show|history|search|changes|status|overview|pending|holdings))\b/;
 
 /** How long a tab that could not take over waits before it tries again, in milliseconds. */
 const TRY_AGAIN_MS = 1_000;
@@ -65,6 +70,7 @@ export class Tabs {
   #pod;
   #disk;
   #served = new Map();
+  #activity;
   /** Whether this tab wants the network; and if it leads, which tabs do not. */
   #isOnline = true;
   #offline = new Set();
@@ -74,8 +80,12 @@ export class Tabs {
     const tabs = new Tabs();
     tabs.#name = `rhizome/${devServer()?.nameOf(name) ?? name}`;
     const found = new Promise((resolve, reject) => (tabs.#found = { resolve, reject }));
+    // It can reject before it is awaited.
+    found.catch(() => {});
     tabs.#linking = linking;
-    await tabs.#enter();
+    await afterErasing(tabs.#name, () => tabs.#enter()).catch((error) => {
+      throw error.name === 'SecurityError' ? forbidden() : told(error);
+    });
     try {
       await found;
       if (tabs.#linking) await tabs.#join();
@@ -95,7 +105,7 @@ export class Tabs {
     signal.addEventListener('abort', () => channel.close());
     await this.#hold(this.#life(this.#me)).catch((error) => {
       channel.close();
-      throw error.name === 'SecurityError' ? forbidden() : told(error);
+      throw told(error);
     });
     this.#channel = channel;
     channel.onmessage = ({ data }) => this.#hear(data);
@@ -163,6 +173,34 @@ export class Tabs {
     this.#send({ kind: 'network', isOnline });
   }
 
+  /** A token for `endAllIfIdle`. */
+  async activity() {
+    const { data } = JSON.parse(await this.ask(ACTIVITY, '{}'));
+    if (!data) throw RhizomeError.aborted('the pod is open in another tab with an older SDK');
+    return data;
+  }
+
+  /** Ends every handle, unless one may have written since `activity`. Resolves with whether it did. */
+  async endAllIfIdle(token) {
+    const isEnded = await this.#call(END_ALL, token);
+    if (isEnded) this.#signOut(this.#me);
+    return isEnded;
+  }
+
+  /** Whether a sign-out on another handle ended this one. */
+  get isSignedOut() {
+    return this.#lost?.code === 'unauthenticated';
+  }
+
+  /** Ends this handle, because the tab `by` is about to erase the pod. */
+  #signOut(by) {
+    if (this.#lost) return;
+    const isOwn = by === this.#me;
+    if (isOwn || this.#isClosed) this.#watched.clear();
+    // A listener may reload the page, which must not interrupt the deletion.
+    this.#lose(isOwn ? closed() : signedOut(), (notify) => afterErasing(this.#name, () => soon(notify)));
+  }
+
   /** Leaves once what is under way is done; another tab takes over if this one led. */
   close() {
     this.#closing ??= this.#close();
@@ -183,12 +221,12 @@ export class Tabs {
   }
 
   /** The pod that this tab knew is no more, and it does not go on with another. All are told. */
-  #lose(error) {
+  #lose(error, schedule = soon) {
     this.#lost = error;
     this.#fail(error);
     for (const n of this.#watched.keys()) {
       // A listener that throws keeps no other from hearing.
-      soon(() => this.#take({ kind: 'failure', n, error }));
+      schedule(() => this.#take({ kind: 'failure', n, error }));
     }
     this.close().catch(() => {});
   }
@@ -273,7 +311,8 @@ export class Tabs {
       if (!lock) throw RhizomeError.precondition('Rhizome.join(): this pod is already being linked', 'finish linking, or close that tab');
       const name = await this.#behind();
       const keepNote = (_, text) => this.#behind(text);
-      await prepare({ next: () => BrowserDisk.open(name), keepNote }, this.#linking);
+      const owner = async () => new Owner(await this.#call(GENESIS), await this.#call('account.peers'));
+      await prepare({ next: () => BrowserDisk.open(name), keepNote }, this.#linking, owner);
       return name;
     });
     this.#linking = undefined;
@@ -301,10 +340,13 @@ export class Tabs {
   }
 
   /** Which disk comes behind that of whoever leads, and that one notes what it `joins`, if anything. */
-  async #behind(joins = '') {
-    const { data, error } = JSON.parse(await this.ask(BEHIND, joins));
-    if (error) throw new RhizomeError(error);
-    return data;
+  #behind(joins = '') {
+    return this.#call(BEHIND, joins);
+  }
+
+  /** Like `ask`, but resolves with the response's data, or rejects with its error. */
+  async #call(method, request = '{}') {
+    return dataOf(JSON.parse(await this.ask(method, request)));
   }
 
   /** Lets another tab lead, and stands by. Whoever leads next goes over to an identity that was joined. */
@@ -344,6 +386,7 @@ export class Tabs {
     }
     const router = new Router(pod, spaceDatabases(this.#name.slice('rhizome/'.length)));
     [this.#pod, this.#disk, this.#mark] = [router, pod.disk, first.mark];
+    this.#activity = new WriteActivity();
     this.#disk.doubted = () => this.#pod === router && this.#yield();
     devServer()?.serves(pod);
     const waited = this.#disk.answered().map((key) => key.split(' ')[0]);
@@ -415,6 +458,8 @@ export class Tabs {
       if (this.#pod) this.#announce(from);
     } else if (kind === 'leads') {
       this.#hearLeader(message);
+    } else if (kind === SIGNED_OUT) {
+      this.#signOut(message.by);
     } else if (kind === 'yield') {
       this.#yield();
     } else if (kind === 'answer' || kind === 'event' || kind === 'failure') {
@@ -464,8 +509,17 @@ export class Tabs {
       else this.#post({ ...answer, n, to: tab });
     };
     const ends = this.#serveUntilGone(tab);
-    if (kind === 'ask') {
-      this.#answer(tab, message).then((answer) => say({ kind: 'answer', answer }));
+    if (kind === 'ask' && message.method === END_ALL) {
+      // Synchronous, so that no write is accepted between the verdict and the end.
+      const isIdle = this.#activity.isIdleSince(request);
+      say({ kind: 'answer', answer: JSON.stringify({ ok: true, data: isIdle }) });
+      if (!isIdle) return;
+      this.#post({ kind: SIGNED_OUT, by: tab });
+      this.#signOut(tab);
+    } else if (kind === 'ask') {
+      const answering = this.#answer(tab, message);
+      if (!READS.test(message.method)) this.#activity.track(answering);
+      answering.then((answer) => say({ kind: 'answer', answer }));
     } else if (kind === 'watch') {
       // A tab that slept through two terms of this one asks twice.
       if (ends.has(n)) return;
@@ -501,13 +555,13 @@ export class Tabs {
     try {
       if (method === STANDING) return await this.#pod.standing();
       if (method === GENESIS) return await this.#pod.genesis();
+      if (method === ACTIVITY) return JSON.stringify({ ok: true, data: this.#activity.token() });
       if (method === BEHIND) return await this.#tellBehind(request);
       if (isLate && method === 'data.batch' && JSON.parse(request).reads?.length > 0) throw wentOver();
       // This tab asks nothing again: it hears its answers before it gives way, or it has died.
       return await this.#pod.ask(method.replace(IN_SPACE, ''), request, key, tab !== this.#me);
     } catch (error) {
-      const { code, id, message, hint } = told(error);
-      return JSON.stringify({ ok: false, error: { code: code ?? 'internal', id, message, hint } });
+      return refusal(error);
     }
   }
 
@@ -543,8 +597,6 @@ export class Tabs {
 }
 
 const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
-
-const closed = (message = 'cannot run the request: the pod was closed') => RhizomeError.precondition(message);
 
 function interrupted() {
   const message = 'request interrupted: the user left the page; a write in flight may have been saved';

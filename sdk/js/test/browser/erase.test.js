@@ -1,4 +1,4 @@
-// A second tab that comes and goes while a replica is being erased.
+// A second tab that writes and closes while a replica is being erased.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,16 +8,17 @@ import { Browser, program } from './chromium.js';
 
 const skip = (!program && 'Chromium is not installed') || noPod;
 
-/** `erase` calls `close` between its checks and the deletion. Each `open` counts as a tab. */
+/** `erase` calls `endAllIfIdle` between its checks and the deletion. Each `open` counts as a tab. */
 async function joinAndWriteAtClose(options) {
   const { sdk: { Rhizome }, showDigits } = globalThis;
   const rhizome = await Rhizome.join('test', { ...options, showDigits });
-  const close = rhizome.close.bind(rhizome);
-  rhizome.close = async () => {
-    const other = await Rhizome.open('test');
+  const [other, tabs] = [await Rhizome.open('test'), rhizome._tabs];
+  tabs.endAllIfIdle = async (token) => {
+    delete tabs.endAllIfIdle;
+    for (const handle of [rhizome, other]) await handle._setOnline(false);
     await other.connect('org.example.test').doc('notes/late').set({ n: 1 });
     await other.close();
-    await close();
+    return tabs.endAllIfIdle(token);
   };
   globalThis.rhizome = rhizome;
 }
@@ -31,7 +32,7 @@ if (process.env.RHIZOME_LONG) {
       await page.evaluate(joinAndWriteAtClose, options);
     });
     const erase = () => page.evaluate('rhizome.erase().catch(({ message }) => message)');
-    await eventually(erase, 'erase(): another tab opened the pod; reopen it and retry');
+    await eventually(erase, 'erase(): this device has unsynced changes');
     await page.evaluate('open()');
     assert.equal(await page.evaluate(`db.collection('notes').count()`), 1);
     await eventually(erase, undefined);

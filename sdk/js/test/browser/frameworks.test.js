@@ -109,13 +109,11 @@ test('a form in each framework', { skip: !program && 'no Chromium' }, async (t) 
     }
   });
 
-  await t.test('signing out erases the storage, unless another tab uses it', async () => {
+  await t.test('signing out erases the storage, even if another tab uses it', async () => {
     const other = await browser.tab();
     await other.evaluate('open()');
-    await assert.rejects(page.evaluate('rhizome.erase({ force: true })'), /another tab/);
-    assert.equal(await page.evaluate(`db.collection('notes').count()`), 4);
-    await other.evaluate('rhizome.close()');
-    await eventually(() => page.evaluate('rhizome.erase({ force: true })'), undefined);
+    await page.evaluate('rhizome.erase({ force: true })');
+    await assert.rejects(other.evaluate(`db.collection('notes').count()`), /signed out/);
     assert.deepEqual(await page.evaluate('indexedDB.databases()'), []);
   });
 });

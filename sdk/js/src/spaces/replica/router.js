@@ -4,7 +4,7 @@
 /** @import { Pod } from '../../pod.js' */
 /** @import { LocalNetwork, Storage } from './types.js' */
 import { Upkeep } from '../../account/upkeep.js';
-import { RhizomeError, told } from '../../error.js';
+import { dataOf, refusal } from '../../error.js';
 import { flushAll } from '../../group-commit.js';
 import { SpaceHost } from './host.js';
 import { memoryStorage } from './memory-storage.js';
@@ -71,7 +71,7 @@ export class Router {
       // These span several replicas, and resume when they are repeated.
       flushAll();
       return pod.ask(method, request);
-    }).catch(failure);
+    }).catch(refusal);
   }
 
   /** @type {(request: string, hear: (event: object) => void, fail: (error: unknown) => void, method?: string) => () => void} */
@@ -106,8 +106,7 @@ export class Router {
     if (isReady && !earlier) return run(space, warnings);
     const routing = this.#identity.ask('replica.route', JSON.stringify({ method, request }));
     const started = Promise.all([routing, earlier]).then(([answer]) => {
-      const { data, error } = JSON.parse(answer);
-      if (error) throw new RhizomeError(error);
+      const data = dataOf(JSON.parse(answer));
       return { result: run(data.space, data.warnings) };
     });
     /** @type {Promise<unknown>} */
@@ -148,10 +147,4 @@ export class Router {
     await this.#identity.close();
     await closing;
   }
-}
-
-/** @param {unknown} error */
-function failure(error) {
-  const { code = 'internal', id, message, hint } = told(error);
-  return JSON.stringify({ ok: false, error: { code, id, message, hint } });
 }
