@@ -14,6 +14,7 @@ mod feed;
 pub mod html;
 pub mod inbox;
 pub mod limits;
+pub mod mentions;
 pub mod network;
 pub mod parse;
 mod post;

@@ -54,7 +54,8 @@ pub struct Post {
 pub struct Mention {
     /// The actor's id.
     pub actor: String,
-    /// `NAME@DOMAIN`, as the author wrote it.
+    /// `NAME@DOMAIN` in an own post. In a received one, it is the author's unverified label, which
+    /// may lack the domain: use [`crate::mentions::handle`].
     pub handle: String,
 }
 

@@ -2,7 +2,7 @@
 
 use crate::uploads;
 use rhizome_activity::{Actor, Address, Item, Kind, Media, Mention, State, Status, TimelineItem};
-use rhizome_activity::{Viewer, Visibility, actor_number, may_see, network, time};
+use rhizome_activity::{Viewer, Visibility, actor_number, may_see, mentions, network, time};
 use rhizome_home::clock;
 use serde_json::{Value, json};
 use std::borrow::Cow;
@@ -15,11 +15,7 @@ pub(super) fn actor<'a>(state: &'a State, id: &str) -> Cow<'a, Actor> {
     if let Some(cached) = state.feed.actor(id) {
         return Cow::Borrowed(cached);
     }
-    let known = state.follow(id).map(|it| &it.handle).or(state.follower(id).map(|it| &it.handle));
-    let handle = known.filter(|it| !it.is_empty()).cloned().unwrap_or_else(|| {
-        let name = id.rsplit(['/', '@']).next().unwrap_or_default();
-        format!("{name}@{}", network::host(id).unwrap_or_default())
-    });
+    let handle = mentions::actor_handle(state, id);
     Cow::Owned(Actor { id: id.to_owned(), url: id.to_owned(), handle, ..Actor::default() })
 }
 
@@ -107,7 +103,7 @@ pub(super) fn status(state: &State, status: &Status<'_>) -> Option<Value> {
         "in_reply_to_id": parent.as_ref().map(|it| it.id.to_string()),
         "in_reply_to_account_id": parent.as_ref().map(|it| actor_number(&it.author).to_string()),
         "media_attachments": Value::from_iter(post.media.iter().map(|it| media(address, it))),
-        "mentions": Value::from_iter(post.mentions.iter().map(|it| mention(address, it))),
+        "mentions": Value::from_iter(post.mentions.iter().map(|it| mention(state, status, it))),
         "tags": Value::from_iter(post.tags.iter().map(tag)),
         "poll": poll(state, status),
         "replies_count": state.replies(&status.uri).len(),
@@ -179,12 +175,13 @@ pub(super) fn media(address: &Address, media: &Media) -> Value {
     })
 }
 
-fn mention(address: &Address, mention: &Mention) -> Value {
+fn mention(state: &State, status: &Status<'_>, mention: &Mention) -> Value {
+    let (address, handle) = (&state.address, mentions::handle(state, status, mention));
     json!({
         "id": actor_number(&mention.actor).to_string(),
-        "username": mention.handle.split('@').next(),
-        "acct": if mention.actor == address.actor() { &address.name } else { &mention.handle },
-        "url": mention.actor,
+        "username": handle.split('@').next(),
+        "acct": if mention.actor == address.actor() { &address.name } else { &handle },
+        "url": mentions::url(state, status, mention),
     })
 }
 

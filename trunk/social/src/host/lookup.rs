@@ -5,7 +5,7 @@ use super::{Account, fetch, refused};
 use futures_util::future::join_all;
 use rhizome_activity::delivery::Task;
 use rhizome_activity::limits::MENTIONS_MAX;
-use rhizome_activity::{Actor, Mention, Post, Refusal, Visibility, html, inbox, network};
+use rhizome_activity::{Actor, Mention, Post, Refusal, Visibility, html, inbox, mentions, network};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
 
@@ -42,10 +42,19 @@ async fn mention(
         return Ok(Some(known.clone()));
     }
     let is_optional = post.visibility != Visibility::Direct;
-    match actor(account, &handle).await {
-        Err(error) if is_optional && error.id == Problem::PEER_UNREACHABLE.id => Ok(None),
-        found => Ok(found?.map(|actor| Mention { actor: actor.id, handle })),
+    let participant = match &post.in_reply_to {
+        Some(parent) => mentions::unverified_participant(&*account.state()?, parent, &handle),
+        None => None,
+    };
+    let found = match actor(account, participant.as_ref().unwrap_or(&handle)).await {
+        Err(error) if is_optional && error.id == Problem::PEER_UNREACHABLE.id => None,
+        found => found?.filter(|actor| participant.is_none() || mentions::confirms(actor, &handle)),
+    };
+    if let Some(id) = participant.filter(|_| found.is_none() && !is_optional) {
+        let message = format!("cannot send the direct post: cannot confirm that {id} is {handle}");
+        return Err(ApiError::new(Problem::INVALID, message));
     }
+    Ok(found.map(|actor| Mention { actor: actor.id, handle }))
 }
 
 fn qualify(account: &Account, query: &str) -> String {
