@@ -68,6 +68,9 @@ impl BlindWrite {
             return Ok(None);
         }
         let documents = Documents::new(&rhizome_request::app(app)?);
+        if rhizome_handlers::scrub::applies(documents.app(), &ops) {
+            return Ok(None);
+        }
         Ok(Some(Self { documents, batch: Batch::new(ops) }))
     }
 

@@ -39,6 +39,7 @@ use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use failure::{Failure, Result};
 use http_body_util::{BodyExt, LengthLimitError, Limited};
+use rhizome_lines::original::digest;
 use store::Store;
 use target::{DEFAULT, Kind, Realm, Target};
 
@@ -127,9 +128,4 @@ async fn read_body(body: Body, limit: usize) -> Result<Bytes> {
 
 fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name)?.to_str().ok()
-}
-
-/// The first 128 bits of the SHA-256 of `bytes`, in hex.
-fn digest(bytes: impl AsRef<[u8]>) -> String {
-    data_encoding::HEXLOWER.encode(&<sha2::Sha256 as sha2::Digest>::digest(bytes)[..16])
 }

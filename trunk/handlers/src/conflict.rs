@@ -115,7 +115,9 @@ pub async fn resolve_in(
     };
     let (app, wait) =
         (rhizome_request::app(request.app)?, Wait::of(request.wait, request.timeout_ms));
-    write::write_own(replica, &app, &Batch::new(vec![mutation]), wait).await
+    let batch = Batch::new(vec![mutation]);
+    let done = write::save_scrubbed(replica, &app, &batch).await?;
+    write::confirm(replica, &app, &batch, done, wait).await
 }
 
 /// The write that restores a losing value which can only be rebuilt from the history. `None` if

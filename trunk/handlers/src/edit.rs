@@ -127,7 +127,7 @@ async fn commit(
 ) -> Result<WriteAnswer, ApiError> {
     write::admit(replica, app, batch)?;
     guard.set_writing(true);
-    let done = write::save(replica, app, batch).await;
+    let done = write::save_scrubbed(replica, app, batch).await;
     guard.set_writing(false);
     drop(guard);
     write::confirm(replica, app, batch, done?, wait).await

@@ -18,6 +18,7 @@ pub mod quarantine;
 pub mod receipt;
 pub mod removal;
 mod schema;
+pub mod scrub;
 mod search;
 pub mod space;
 mod undelete;

@@ -2,7 +2,7 @@
 
 use crate::context::Context;
 use crate::platform::{Platform, Reached};
-use crate::{files, receipt};
+use crate::{files, receipt, scrub};
 use rhizome_api::data::{Read, WriteAnswer};
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_doc::{Batch, BatchError, Mutation, READS_MAX, Terms};
@@ -60,7 +60,8 @@ pub async fn write(
     wait: Wait,
 ) -> Result<WriteAnswer, ApiError> {
     admit(replica, app, batch)?;
-    write_own(replica, app, batch, wait).await
+    let done = save_scrubbed(replica, app, batch).await?;
+    confirm(replica, app, batch, done, wait).await
 }
 
 /// Checks what only Rhizome itself may write: new attachments, and changes to file history.
@@ -92,6 +93,20 @@ pub async fn write_own(
 pub async fn save(replica: &dyn Platform, app: &str, batch: &Batch) -> Result<WriteDone, ApiError> {
     let body = replica.documents(app).check(&Overlay::new(replica.index()), batch);
     replica.append(app, body.map_err(|error| api_error::write(&error))?).await
+}
+
+/// Like [`save`], but values that the batch removes from a contact or event also leave its copies.
+pub(crate) async fn save_scrubbed(
+    replica: &dyn Platform,
+    app: &str,
+    batch: &Batch,
+) -> Result<WriteDone, ApiError> {
+    if !scrub::applies(app, &batch.ops) {
+        return save(replica, app, batch).await;
+    }
+    let (index, actor) = (replica.index(), replica.random_actor());
+    let scrubbed = replica.blocking(|| scrub::plan(index, batch, replica.is_space(), actor))?;
+    save(replica, app, &scrubbed).await
 }
 
 /// The second half: waits for the durability level, which may take an hour.

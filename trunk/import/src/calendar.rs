@@ -13,8 +13,10 @@ mod zones;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
+use rhizome_lines::EVENT_FIELDS;
+
 use crate::contacts::UNIQUE_ID_BYTES_MIN;
-use crate::content_lines::{self, Line, Lines, Mapping, Shape, find, mapped_fields, split_nested};
+use crate::content_lines::{self, Line, Lines, find, mapped_fields, split_nested};
 use crate::field::{Field, Fields, content_hash, short_hash};
 use crate::import::{Draft, Origin};
 use crate::importer::Importer;
@@ -32,19 +34,6 @@ const PRODUCT: &str = "-//Rhizome//Export//EN";
 
 /// Components, and the value of the field `type` for each.
 const TYPES: [(&str, &str); 3] = [("VEVENT", "event"), ("VTODO", "task"), ("VJOURNAL", "journal")];
-
-const FIELDS: [Mapping; 10] = [
-    ("title", "SUMMARY", Shape::Text),
-    ("description", "DESCRIPTION", Shape::Text),
-    ("location", "LOCATION", Shape::Text),
-    ("status", "STATUS", Shape::Text),
-    ("url", "URL", Shape::Verbatim),
-    ("recurrence", "RRULE", Shape::Verbatim),
-    ("tags", "CATEGORIES", Shape::List(',')),
-    ("organizers", "ORGANIZER", Shape::People),
-    ("attendees", "ATTENDEE", Shape::People),
-    ("uid", "UID", Shape::Text),
-];
 
 /// Fields that hold a time, and their properties.
 const TIMES: [(&str, &str); 4] =
@@ -112,7 +101,7 @@ fn document(origin: &Origin<'_>, path: &str, lines: Vec<Line>, header: &Header) 
             None => own.push(Line::new("STATUS", "CANCELLED")),
         }
     }
-    draft.fields = mapped_fields(&FIELDS, &own);
+    draft.fields = mapped_fields(&EVENT_FIELDS, &own);
     draft.fields.extend(time_fields(&own, zones, &mut draft.losses));
     let time = |name| zones.utc(&Moment::parse(find(&own, name)?)?);
     draft.times(time("CREATED"), time("LAST-MODIFIED"));

@@ -1,10 +1,8 @@
 //! Contacts: vCard 2.1, 3.0 and 4.0 in, vCard 3.0 or 4.0 out.
 
-mod group;
+use rhizome_lines::{CONTACT_FIELDS, group};
 
-use crate::content_lines::{
-    self, Line, Lines, Mapping, Shape, apply_edits, component_text, find, mapped_fields,
-};
+use crate::content_lines::{self, Line, Lines, apply_edits, component_text, find, mapped_fields};
 use crate::field::{Field, Fields, content_hash, short_hash};
 use crate::import::{Draft, Former, Origin};
 use crate::importer::Importer;
@@ -14,28 +12,6 @@ use crate::revision::Revision;
 
 /// A shorter UID is probably a counter, which other files use too.
 pub(crate) const UNIQUE_ID_BYTES_MIN: usize = 16;
-
-const VALUES: Shape = Shape::Entries(&["value"]);
-
-const FIELDS: [Mapping; 13] = [
-    ("name", "FN", Shape::Text),
-    ("nameParts", "N", Shape::Parts(&["family", "given", "middle", "prefix", "suffix"])),
-    ("nicknames", "NICKNAME", Shape::List(',')),
-    ("emails", "EMAIL", VALUES),
-    ("phones", "TEL", VALUES),
-    ("urls", "URL", VALUES),
-    (
-        "addresses",
-        "ADR",
-        Shape::Entries(&["poBox", "extended", "street", "city", "region", "postalCode", "country"]),
-    ),
-    ("organization", "ORG", Shape::List(';')),
-    ("jobTitle", "TITLE", Shape::Text),
-    ("birthday", "BDAY", Shape::Date),
-    ("note", "NOTE", Shape::Text),
-    ("tags", "CATEGORIES", Shape::List(',')),
-    ("uid", "UID", Shape::Text),
-];
 
 pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
     let (mut lines, path) = (Lines::open(file)?, file.path.clone());
@@ -90,11 +66,14 @@ fn document(origin: &Origin<'_>, path: &str, mut lines: Vec<Line>) -> Draft {
     };
     let mut draft = Draft::record(Importer::Contacts, path, &id);
     draft.has_weak_id = uid.is_none();
-    draft.fields = mapped_fields(&FIELDS, &lines);
+    draft.fields = mapped_fields(&CONTACT_FIELDS, &lines);
     let modified = draft.date(value("REV").as_deref());
     draft.times(None, modified);
     draft.revision = Some(Box::new(Revision { uid, modified, ..Revision::default() }));
-    group::read(&lines, &mut draft);
+    if let Some(members) = group::members(&lines) {
+        draft.text("kind", "group");
+        draft.texts("members", members);
+    }
     content_lines::detach(&mut lines, origin.options, &mut draft);
     draft.text("vcard", content_lines::stored(&lines));
     draft
@@ -118,7 +97,7 @@ fn complete(lines: &mut Vec<Line>) {
         lines.push(Line::new("N", ";;;;"));
     }
     if find(lines, "FN").is_none() {
-        let fields = Field::Map(mapped_fields(&FIELDS, lines));
+        let fields = Field::Map(mapped_fields(&CONTACT_FIELDS, lines));
         let part = |name| fields.get("nameParts")?.get(name)?.as_text();
         let name: Vec<&str> = ["given", "middle", "family"].into_iter().filter_map(part).collect();
         let other = || {
@@ -138,7 +117,7 @@ fn complete(lines: &mut Vec<Line>) {
 #[must_use]
 pub fn vcard_text(fields: &Fields, file: &dyn Fn(usize) -> Option<Vec<u8>>) -> Option<String> {
     let mut lines = content_lines::restored(fields, "vcard", file);
-    apply_edits(&FIELDS, fields, &mut lines);
+    apply_edits(&CONTACT_FIELDS, fields, &mut lines);
     if lines.is_empty() {
         return None;
     }

@@ -23,7 +23,6 @@ mod csv_table;
 mod detect;
 mod earlier;
 mod evernote;
-mod field;
 #[cfg(test)]
 mod fold;
 mod google_keep;
@@ -58,6 +57,8 @@ mod twitter;
 mod unpacked;
 mod unsupported;
 mod zip_source;
+
+use rhizome_lines::field;
 
 pub use bookmarks::bookmarks_html;
 pub use calendar::{CalendarWriter, Component, LocalTime, Property, TimeZones};

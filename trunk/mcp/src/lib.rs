@@ -8,6 +8,7 @@ mod access;
 mod connection;
 mod field_types;
 mod output;
+mod records;
 mod server;
 mod tools;
 

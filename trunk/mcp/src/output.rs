@@ -21,6 +21,7 @@ const LISTED_DOCUMENT_BYTES: usize = 16 << 10;
 
 /// A document with its attachment references replaced.
 pub(crate) fn document(Document { path, mut fields, updated_ms, .. }: Document) -> Value {
+    crate::records::hide_removed(&path, &mut fields);
     hide_references(&mut fields, "");
     json!({ "path": path, "fields": fields, "updated_ms": updated_ms })
 }

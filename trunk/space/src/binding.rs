@@ -13,12 +13,14 @@ use rhizome_api::proposal::Prefer;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Gather;
 use rhizome_doc::{Documents, Mutation, Record};
+use rhizome_lines::{Kind, scrub};
 use rhizome_log::Index;
 use rhizome_request::walk::Walk;
 use rhizome_request::{api_error, collection, document, fields_json};
 use rhizome_schema::{BlobRef, DocPath, Fields, Value};
 use serde_json::Value as Json;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 const COLLECTION: &str = "bindings";
 
@@ -175,8 +177,9 @@ impl Transfer<'_> {
         // Without even a tombstone, the document has not reached this replica: it was not deleted.
         let base = base.filter(|_| shared != Record::default() && private != Record::default());
         let (from, to) = if *unbinding { (shared, private) } else { (private, shared) };
-        let (base, current, proposed) =
-            (base.as_deref(), to.value.as_deref(), from.value.as_deref());
+        // All three are scrubbed, so that scrubbing itself never counts as a change.
+        let sides = [base, to.value.clone(), from.value].map(|it| Some(scrubbed(app, path, it?)));
+        let [base, current, proposed] = sides.each_ref().map(Option::as_deref);
         let versions = Versions { base, current, proposed };
         let merged = versions.merge(Prefer::Current);
         let collides = !merged.collisions.is_empty();
@@ -200,6 +203,14 @@ impl Transfer<'_> {
             collides,
         })
     }
+}
+
+/// A contact or event without the removed values that its lines or its upload still hold.
+fn scrubbed(app: &str, path: &DocPath, mut fields: Arc<Fields>) -> Arc<Fields> {
+    if let Some(kind) = Kind::of(path).filter(|_| app == rhizome_request::DEFAULT_APP) {
+        scrub(kind, Arc::make_mut(&mut fields));
+    }
+    fields
 }
 
 fn attachments(fields: Option<&Fields>) -> Vec<BlobRef> {

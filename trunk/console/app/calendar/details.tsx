@@ -8,7 +8,7 @@ import { usePod } from '../hooks/pod.ts';
 import { capitalize } from '../model/format.js';
 import { attachmentsOf, fieldsOf } from '../model/values.js';
 import { listOf, textOf, textsOf, timeOf } from '../records/fields.ts';
-import { type Item, refOf } from '../records/items.ts';
+import { type Item, refOf, saveChanges } from '../records/items.ts';
 import { ConflictNotice, Fact, ItemActions, RouteDialog, WebLink } from '../records/parts.tsx';
 import { confirmDelete } from '../share/delete.tsx';
 import type { Context } from '../types.js';
@@ -112,11 +112,15 @@ const deletion = (path: string) => ({ op: 'delete' as const, path });
 
 async function skipOccurrence({ path, place: { backend } }: Item, item: Item, at: number) {
   // Read again, to keep exclusions that arrived while the dialog was open.
-  const schedule = scheduleOf(fieldsOf((await backend.call('data.get', { path })).document.fields));
+  const base = fieldsOf((await backend.call('data.get', { path })).document.fields);
+  const schedule = scheduleOf(base);
   if (!schedule) throw new Error('This event no longer has a date.');
   const fields = withoutOccurrence(schedule, timeOf(item.fields.recurrenceId) ?? at);
-  const own = item.path === path ? [] : [deletion(item.path)];
-  await backend.call('data.batch', { ops: [{ op: 'update', path, fields }, ...own] });
+  // Saved as a text edit, which merges with another device's edit of other lines.
+  if (await saveChanges(backend, path, base, fields)) {
+    throw new Error('This event was changed just now. Try again.');
+  }
+  if (item.path !== path) await backend.call('data.delete', { path: item.path });
 }
 
 function askScope(context: Context, { place }: Item, verb: string, actions: (() => unknown)[]) {

@@ -165,6 +165,7 @@ export function detachedOccurrence(event: EventDocument, schedule: Schedule, at:
     ...(endField && { [endField]: timestamp(at + schedule.length) }),
     recurrence: undefined,
     attachments: undefined,
+    original: undefined,
     icalendar: withoutProperties(schedule.lines, 'RRULE', 'RDATE', 'EXDATE'),
   });
 }

@@ -57,10 +57,16 @@ export function editEvent(context: Context, item: Item, edited: Item[], done: ()
   openEditor(context, { ...EDITOR, ...item, onSaved });
 }
 
-export function editOccurrence(context: Context, item: Item, at: number, onSaved: () => void) {
+export function editOccurrence(context: Context, item: Item, at: number, done: () => void) {
   const schedule = scheduleOf(item.fields);
   if (!schedule) return;
   const fields = detachedOccurrence(item, schedule, at);
+  // The lines come from the series. An update makes the pod drop the values that were replaced.
+  const onSaved = async (id: string) => {
+    const modifiedAt = timestamp(Date.now());
+    await item.place.backend.call('data.update', { path: `events/${id}`, fields: { modifiedAt } });
+    done();
+  };
   openEditor(context, { ...EDITOR, space: item.space, draft: `${item.id}@${at}`, fields, onSaved });
 }
 

@@ -13,14 +13,30 @@ const MOVED = 'rhizomeMovedTo';
 /** A later deletion is that of a restored document, which still has the mark. */
 const MARK_VALID_MS = 60_000;
 
-/** Refuses a document with conflicts, because a copy would lack the other versions. */
+/** The fields in which contacts and events keep their lines. */
+const LINES = ['vcard', 'icalendar'];
+
+/**
+ * The fields to copy. A DAV upload stays behind, because it can hold removed values. Refuses a
+ * document with conflicts, because a copy would lack the other versions.
+ */
 export async function readFields({ backend }: Place, path: string): Promise<Fields> {
   const { document } = await backend.call('data.get', { path });
-  if (document.conflicts) {
+  const hasUpload = isRecord(path) && 'etag' in fieldsOf(fieldsOf(document.fields).original);
+  if (document.conflicts && (await hasCopiedConflict(backend, path))) {
     const title = titleOf(document.fields, 'Untitled');
     throw new Error(`“${title}” has conflicting edits. Resolve them under Conflicts first.`);
   }
-  return Object.fromEntries(Object.entries(fieldsOf(document.fields)).filter(([k]) => k !== MOVED));
+  const isCopied = (name: string) => name !== MOVED && !(hasUpload && name === 'original');
+  return Object.fromEntries(Object.entries(fieldsOf(document.fields)).filter(([k]) => isCopied(k)));
+}
+
+const isRecord = (path: string) => /^(contacts|events)\/[^/]+$/.test(path);
+
+async function hasCopiedConflict(backend: Place['backend'], path: string) {
+  if (!isRecord(path)) return true;
+  const { documents } = await backend.call('conflict.list', { path });
+  return documents.some(({ lost }) => lost.some(({ field }) => field !== 'original'));
 }
 
 /** Returns the path in `to`, which differs only if another document has the original path. */
@@ -58,9 +74,14 @@ async function copyAttachments(from: Place, to: Place, path: string, fields: Fie
   if (files.length === 0) return fields;
   const contents = await readAttachments(from.backend, { app: OWN_APP, path }, files, files);
   const copies = new Map<unknown, unknown>();
-  for (const [at, { name, type, reference }] of files.entries()) {
+  for (const [at, { name, type, field, reference }] of files.entries()) {
     const content = contents[at];
     if (!content) throw new Error(`${name} is not on this device. Connect a device that has it.`);
+    // The pod takes removed values out of lines only if it receives them as text.
+    if (to.space && isRecord(path) && LINES.includes(field)) {
+      copies.set(reference, await content.text());
+      continue;
+    }
     const stored = await storeAttachment(to.backend, new File([content], name, { type }));
     copies.set(reference, stored.reference);
   }

@@ -4,16 +4,11 @@ use super::digest;
 use super::failure::Result;
 use super::target::{DEFAULT, Kind, is_segment};
 use rhizome_import::{CalendarWriter, Field, vcard_text};
+use rhizome_lines::{import_fields, original};
 use rhizome_schema::{BlobRef, DocPath, Fields, Value};
 use std::sync::Arc;
 
-pub(super) const HREF: &str = "href";
-pub(super) const CALENDAR: &str = "calendar";
-pub(super) const CALENDAR_ID: &str = "calendarId";
-pub(super) const ORIGINAL: &str = "original";
-
-/// The fields that say where a resource is. They do not affect its content.
-pub(super) const PLACEMENT: [&str; 3] = [HREF, CALENDAR, CALENDAR_ID];
+pub(super) use original::{CALENDAR, CALENDAR_ID, HREF, ORIGINAL, PLACEMENT};
 
 /// The texts that are attachments when they are very long.
 pub(super) const LONG_TEXTS: [&str; 4] = ["vcard", "note", "icalendar", "description"];
@@ -147,13 +142,7 @@ impl Resource {
     }
 
     fn hash(&self, etag: &str) -> String {
-        let content = |document: &Document| {
-            let fields = document.fields.iter();
-            let own = fields.filter(|it| it.0 != ORIGINAL && !PLACEMENT.contains(&it.0.as_str()));
-            Value::Map(own.map(|(name, value)| (name.clone(), value.clone())).collect())
-        };
-        let hashed = (etag, &self.uid, Vec::from_iter(self.documents.iter().map(content)));
-        digest(rhizome_block::encode(&hashed).expect("every value has a DAG-CBOR form"))
+        original::hash(etag, &self.uid, self.documents.iter().map(|it| &*it.fields))
     }
 
     fn generate(&self, load: Load<'_>) -> Result<Option<String>> {
@@ -204,21 +193,4 @@ fn attachments(fields: &Fields, load: Load<'_>) -> Result<Vec<Option<Vec<u8>>>> 
         _ => None,
     };
     files.iter().map(|file| blob(file).as_ref().map(load).transpose()).collect()
-}
-
-/// The values of the types that the vCard and iCalendar writers read.
-fn import_fields(fields: &Fields) -> rhizome_import::Fields {
-    fields.iter().filter_map(|(name, value)| Some((name.clone(), import_field(value)?))).collect()
-}
-
-fn import_field(value: &Value) -> Option<Field> {
-    Some(match value {
-        Value::Bool(value) => Field::Bool(*value),
-        Value::Int(value) => Field::Int(*value),
-        Value::Timestamp(at) => Field::TimestampMicros(at.micros),
-        Value::Text(text) => Field::Text(text.clone()),
-        Value::Array(items) => Field::List(items.iter().filter_map(import_field).collect()),
-        Value::Map(fields) => Field::Map(import_fields(fields)),
-        _ => return None,
-    })
 }

@@ -7,7 +7,7 @@ use jiff::civil::DateTime;
 use super::notation::{Notation, UTC};
 use super::series::{Pattern, Series};
 use super::zones::{Moment, Zones};
-use super::{FIELDS, PRODUCT, TIMES, TYPES, time_fields};
+use super::{EVENT_FIELDS, PRODUCT, TIMES, TYPES, time_fields};
 use crate::content_lines::{
     Line, apply_edits, component_text, escape, find, folded, restored, split_nested,
 };
@@ -165,7 +165,7 @@ impl CalendarWriter {
 fn edit_texts(fields: &Fields, lines: &mut Vec<Line>) {
     let description = |lines: &[Line]| find(lines, "DESCRIPTION").map(Line::text);
     let before = description(lines);
-    apply_edits(&FIELDS, fields, lines);
+    apply_edits(&EVENT_FIELDS, fields, lines);
     // Outlook would show this formatted copy of the old text.
     if description(lines) != before {
         lines.retain(|line| line.name != "X-ALT-DESC");

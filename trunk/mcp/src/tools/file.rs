@@ -44,6 +44,9 @@ impl Tool for ReadFile {
         let Self { path, attachment, folder, space, offset, after } = self;
         let mut pod = authorizer.connect(space).await?;
         let source = match (attachment, folder) {
+            (Some(pointer), None) if crate::records::is_raw_copy(&path, &pointer) => {
+                return Err(invalid("this raw copy may be outdated; use `get` for the fields"));
+            }
             (Some(pointer), None) => {
                 let app = own_app();
                 Source::Attachment(AttachmentRequest { app, path, pointer, ..Default::default() })

@@ -50,12 +50,12 @@ impl Field {
     }
 
     /// A map from name and value pairs.
-    pub(crate) fn map<'a>(entries: impl IntoIterator<Item = (&'a str, Field)>) -> Field {
+    pub fn map<'a>(entries: impl IntoIterator<Item = (&'a str, Field)>) -> Field {
         Field::Map(entries.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())
     }
 
     /// The entry `name`, if this is a map.
-    pub(crate) fn get(&self, name: &str) -> Option<&Field> {
+    pub fn get(&self, name: &str) -> Option<&Field> {
         match self {
             Field::Map(fields) => fields.get(name),
             _ => None,
@@ -63,7 +63,7 @@ impl Field {
     }
 
     /// The items of a list. Null is an empty list, and any other value a list of one.
-    pub(crate) fn items(&self) -> &[Field] {
+    pub fn items(&self) -> &[Field] {
         match self {
             Field::List(items) => items,
             Field::Null => &[],
@@ -226,14 +226,14 @@ pub fn content_hash(collection: &str, fields: &Fields) -> ContentHash {
 }
 
 /// A short hash of a sequence of texts, for use in item names.
-pub(crate) fn short_hash<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
+pub fn short_hash<'a>(parts: impl IntoIterator<Item = &'a str>) -> String {
     let mut hash = Sha256::new();
     parts.into_iter().for_each(|part| feed_text(&mut hash, part));
     short_base32(&hash.finalize().into())
 }
 
 /// The first 20 letters of base32: 100 bits, enough for ids that nobody gains by colliding.
-pub(crate) fn short_base32(hash: &[u8; 32]) -> String {
+pub fn short_base32(hash: &[u8; 32]) -> String {
     let mut letters = data_encoding::BASE32_NOPAD.encode(hash).to_ascii_lowercase();
     letters.truncate(20);
     letters

@@ -3,13 +3,13 @@
 
 use std::collections::BTreeSet;
 
-use super::mapping::{Mapping, PERSON, Shape, entry, field, has_value, list_items, person, text};
-use super::pairing::pair;
-use super::{Groups, LABEL, Line, escape};
 use crate::field::{Field, Fields};
+use crate::line::{Groups, LABEL, Line, escape};
+use crate::mapping::{Mapping, PERSON, Shape, entry, field, has_value, list_items, person, text};
+use crate::pairing::pair;
 
 /// Updates the lines of each field that no longer matches them.
-pub(crate) fn apply_edits(mappings: &[Mapping], fields: &Fields, lines: &mut Vec<Line>) {
+pub fn apply_edits(mappings: &[Mapping], fields: &Fields, lines: &mut Vec<Line>) {
     for &(name, property, shape) in mappings {
         let value = fields.get(name);
         if value == field(lines, property, shape).as_ref() {
@@ -62,7 +62,7 @@ fn is_annotation(line: &Line) -> bool {
 fn single(mut line: Line, item: &Field, shape: Shape) -> Option<Line> {
     match shape {
         Shape::Parts(names) => set_parts(&mut line, names, item),
-        Shape::Date => super::date::set(&mut line, item.as_text()?),
+        Shape::Date => crate::date::set(&mut line, item.as_text()?),
         Shape::Verbatim => line.value = item.as_text()?.to_owned(),
         _ => line.value = escape(item.as_text()?),
     }

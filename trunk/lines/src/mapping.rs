@@ -1,14 +1,14 @@
 //! Converts properties to document fields.
 
-use super::{LABEL, Line};
 use crate::field::{Field, Fields};
+use crate::line::{LABEL, Line};
 
 /// A field name, its property name and its shape.
-pub(crate) type Mapping = (&'static str, &'static str, Shape);
+pub type Mapping = (&'static str, &'static str, Shape);
 
 /// How a property is represented in a field.
 #[derive(Clone, Copy)]
-pub(crate) enum Shape {
+pub enum Shape {
     /// The first value, as text.
     Text,
     /// The same for a value that has no escapes, such as a recurrence rule.
@@ -25,10 +25,18 @@ pub(crate) enum Shape {
     People,
 }
 
-pub(super) const PERSON: [(&str, &str); 3] =
+impl Shape {
+    /// Whether the field represents all lines of its property, and not only the first.
+    pub const fn is_list(self) -> bool {
+        matches!(self, Self::List(_) | Self::Entries(_) | Self::People)
+    }
+}
+
+pub(crate) const PERSON: [(&str, &str); 3] =
     [("name", "CN"), ("status", "PARTSTAT"), ("role", "ROLE")];
 
-pub(crate) fn mapped_fields(mappings: &[Mapping], lines: &[Line]) -> Fields {
+/// The fields that `lines` have values for.
+pub fn mapped_fields(mappings: &[Mapping], lines: &[Line]) -> Fields {
     mappings
         .iter()
         .filter_map(|(name, property, shape)| {
@@ -37,17 +45,17 @@ pub(crate) fn mapped_fields(mappings: &[Mapping], lines: &[Line]) -> Fields {
         .collect()
 }
 
-pub(super) fn has_value(line: &Line, property: &str) -> bool {
+pub(crate) fn has_value(line: &Line, property: &str) -> bool {
     line.name == property && !line.value.trim_matches([';', ' ']).is_empty()
 }
 
-pub(super) fn field(lines: &[Line], property: &str, shape: Shape) -> Option<Field> {
+pub(crate) fn field(lines: &[Line], property: &str, shape: Shape) -> Option<Field> {
     let mut own = lines.iter().filter(|line| has_value(line, property));
     let items: Vec<Field> = match shape {
         Shape::Text => return Some(Field::text(own.next()?.text().trim())),
         Shape::Verbatim => return Some(Field::text(own.next()?.value.trim())),
         Shape::Parts(names) => return Some(Field::map(parts(own.next()?, names))),
-        Shape::Date => return Some(Field::Text(super::date::read(own.next()?))),
+        Shape::Date => return Some(Field::Text(crate::date::read(own.next()?))),
         Shape::List(separator) => own.flat_map(|line| list_items(line, separator)).collect(),
         Shape::Entries(names) => own.map(|line| entry(line, names, lines)).collect(),
         Shape::People => own.map(person).collect(),
@@ -63,7 +71,7 @@ fn parts(line: &Line, names: &[&'static str]) -> Vec<(&'static str, Field)> {
         .collect()
 }
 
-pub(super) fn entry(line: &Line, names: &[&'static str], lines: &[Line]) -> Field {
+pub(crate) fn entry(line: &Line, names: &[&'static str], lines: &[Line]) -> Field {
     let mut entry = parts(line, names);
     let types: Vec<_> = line
         .values("TYPE")
@@ -80,7 +88,7 @@ pub(super) fn entry(line: &Line, names: &[&'static str], lines: &[Line]) -> Fiel
     Field::map(entry)
 }
 
-pub(super) fn person(line: &Line) -> Field {
+pub(crate) fn person(line: &Line) -> Field {
     let mail =
         line.value.split_once(':').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("mailto"));
     let address =
@@ -91,11 +99,11 @@ pub(super) fn person(line: &Line) -> Field {
     Field::map(details.chain([address]))
 }
 
-pub(super) fn list_items(line: &Line, separator: char) -> impl Iterator<Item = Field> {
+pub(crate) fn list_items(line: &Line, separator: char) -> impl Iterator<Item = Field> {
     let parts = line.split(Some(separator)).into_iter();
     parts.filter(|it| !it.trim().is_empty()).map(|it| Field::text(it.trim()))
 }
 
-pub(super) fn text<'a>(map: &'a Field, name: &str) -> Option<&'a str> {
+pub(crate) fn text<'a>(map: &'a Field, name: &str) -> Option<&'a str> {
     map.get(name)?.as_text()
 }

@@ -2,24 +2,23 @@
 
 use std::collections::BTreeSet;
 
-use crate::content_lines::{Line, escape};
 use crate::field::{Field, Fields};
-use crate::import::Draft;
+use crate::line::{Line, escape};
 
 /// Apple's prefix for the properties of vCard 4.0 in a card of version 3.0.
 const APPLE: &str = "X-ADDRESSBOOKSERVER-";
 
 const UUID: &str = "urn:uuid:";
 
-pub(super) fn read(lines: &[Line], draft: &mut Draft) {
-    if lines.iter().any(marks_group) {
-        draft.text("kind", "group");
-        draft.texts("members", lines.iter().filter_map(member).collect());
-    }
+/// The members of a group, or `None` for another card.
+pub fn members(lines: &[Line]) -> Option<Vec<String>> {
+    lines.iter().any(marks_group).then(|| lines.iter().filter_map(member).collect())
 }
 
+/// Updates the member lines from the field `members`.
+///
 /// Groups that an earlier release imported have neither field, and keep their lines.
-pub(super) fn apply_edits(fields: &Fields, lines: &mut Vec<Line>) {
+pub fn apply_edits(fields: &Fields, lines: &mut Vec<Line>) {
     if fields.get("kind").and_then(Field::as_text) != Some("group") {
         return;
     }
@@ -43,7 +42,7 @@ fn marks_group(line: &Line) -> bool {
 }
 
 /// A member's UID, or another URI such as `mailto:kim@example.org`.
-fn member(line: &Line) -> Option<String> {
+pub(crate) fn member(line: &Line) -> Option<String> {
     let is_member = line.name.trim_start_matches(APPLE) == "MEMBER";
     is_member.then(|| line.text().trim().trim_start_matches(UUID).to_owned())
 }

@@ -3,14 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::mapping::text;
 use crate::field::Field;
+use crate::mapping::text;
 
 /// Changed entries are compared pairwise, so only this many are considered.
 const CHANGED_MAX: usize = 100;
 
 /// For each entry of `new`, the index of the entry of `old` that it continues.
-pub(super) fn pair(old: &[Field], new: &[&Field]) -> Vec<Option<usize>> {
+pub(crate) fn pair(old: &[Field], new: &[&Field]) -> Vec<Option<usize>> {
     let mut paired = vec![None; new.len()];
     let mut free: BTreeSet<usize> = (0..old.len()).collect();
     let keys: [fn(&Field) -> String; 2] = [|entry| entry.to_json().to_string(), value];

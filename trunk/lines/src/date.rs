@@ -1,6 +1,6 @@
 //! vCard dates without a year, which a field holds as `--MM-DD`.
 
-use super::{Line, escape};
+use crate::line::{Line, escape};
 
 /// Names the placeholder year in Apple's notation.
 const OMIT_YEAR: &str = "X-APPLE-OMIT-YEAR";
@@ -8,7 +8,7 @@ const OMIT_YEAR: &str = "X-APPLE-OMIT-YEAR";
 /// Ways to write a missing year. Apple's 1604 often arrives without its parameter.
 const NO_YEAR: [&str; 4] = ["--", "1604", "0000", "0001"];
 
-pub(super) fn read(line: &Line) -> String {
+pub(crate) fn read(line: &Line) -> String {
     let text = line.text().trim().to_owned();
     let mut years = NO_YEAR.into_iter().chain(line.parameter(OMIT_YEAR));
     let date = years.find_map(|year| month_and_day(text.strip_prefix(year)?));
@@ -16,7 +16,7 @@ pub(super) fn read(line: &Line) -> String {
 }
 
 /// Sets the date, in the line's own notation for a missing year.
-pub(super) fn set(line: &mut Line, date: &str) {
+pub(crate) fn set(line: &mut Line, date: &str) {
     // Earlier releases stored the placeholder year in the field.
     if line.text().trim() == date {
         return;

@@ -1,0 +1,59 @@
+//! The field `original`: the text that a DAV client uploaded, valid until a field changes.
+
+use data_encoding::HEXLOWER;
+use rhizome_schema::{Fields, Value};
+use sha2::{Digest, Sha256};
+
+/// The name of the field.
+pub const ORIGINAL: &str = "original";
+
+/// The field with the name of a resource.
+pub const HREF: &str = "href";
+
+/// The field with the name of an event's calendar.
+pub const CALENDAR: &str = "calendar";
+
+/// The field with the id of an event's calendar.
+pub const CALENDAR_ID: &str = "calendarId";
+
+/// The fields that say where a resource is. They do not affect its content.
+pub const PLACEMENT: [&str; 3] = [HREF, CALENDAR, CALENDAR_ID];
+
+/// The first 16 bytes of the SHA-256, in hex.
+pub fn digest(bytes: impl AsRef<[u8]>) -> String {
+    HEXLOWER.encode(&Sha256::digest(bytes)[..16])
+}
+
+/// The value of `original.hash` for the documents of a resource.
+pub fn hash<'a>(etag: &str, uid: &str, documents: impl IntoIterator<Item = &'a Fields>) -> String {
+    let content = |fields: &Fields| {
+        let mut content = fields.clone();
+        content.retain(|name, _| is_content(name));
+        Value::Map(content)
+    };
+    let hashed = (etag, uid, Vec::from_iter(documents.into_iter().map(content)));
+    digest(rhizome_block::encode(&hashed).expect("every value has a DAG-CBOR form"))
+}
+
+pub(crate) fn is_content(field: &str) -> bool {
+    field != ORIGINAL && !PLACEMENT.contains(&field)
+}
+
+/// A document's upload. An unrelated field called `original`, such as a CSV column, is not one.
+pub fn upload(fields: &Fields) -> Option<&Fields> {
+    match fields.get(ORIGINAL)? {
+        Value::Map(map) if map.contains_key("etag") && map.contains_key("content") => Some(map),
+        _ => None,
+    }
+}
+
+/// The upload with the hash that it has if it describes exactly this one document.
+pub(crate) fn rehashed(fields: &Fields) -> Option<Fields> {
+    let mut upload = upload(fields)?.clone();
+    let (Value::Text(etag), Value::Text(uid)) = (upload.get("etag")?, fields.get("uid")?) else {
+        return None;
+    };
+    let hash = hash(etag, uid.trim(), [fields]);
+    upload.insert("hash".to_owned(), Value::Text(hash));
+    Some(upload)
+}
