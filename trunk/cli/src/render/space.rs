@@ -11,7 +11,11 @@ const SHORT_ID_CHARS: usize = 16;
 pub(crate) fn list(answer: &ListAnswer, look: &Look) -> String {
     let mut table = Table::new(&["name", "role", "members", "state", "id"]);
     for space in &answer.spaces {
-        let (own, members) = (space.role.map_or("", role), space.members.len().to_string());
+        let (own, mut members) = (space.role.map_or("", role), space.members.len().to_string());
+        let invited: u64 = space.invites.iter().map(|it| u64::from(it.uses_left)).sum();
+        if invited > 0 && !look.plain {
+            members += &format!(" (+{invited} invited)");
+        }
         table.row(&[&space.name, own, &members, state(space), short(&space.id)]);
     }
     table.text(look)

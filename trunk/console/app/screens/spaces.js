@@ -1,8 +1,9 @@
 // Shared spaces, and the invites sent to the user's handle.
 
 /** @import { Context, Space } from '../types.js' */
-import { capitalize, count } from '../model/format.js';
+import { capitalize } from '../model/format.js';
 import { enterSpace } from '../model/spaces.js';
+import { headcount } from '../share/people.ts';
 import { bindings } from '../spaces/bindings.tsx';
 import { documents } from '../spaces/documents.js';
 import { inbox } from '../spaces/inbox.js';
@@ -20,13 +21,13 @@ import { backLink, splitView } from '../ui/split.js';
 /** @param {Context} context */
 export function spaces(context) {
   /** @param {Space} space */
-  const item = ({ id, name, members: all }) =>
+  const item = (space) =>
     h(
       'a.item.inline',
-      { href: href('spaces', { id }) },
+      { href: href('spaces', { id: space.id }) },
       icon('spaces'),
-      h('span.clip.grow', name),
-      h('small', count(all.length, 'member')),
+      h('span.clip.grow', space.name),
+      h('small', headcount(space)),
     );
   const list = live(
     context,

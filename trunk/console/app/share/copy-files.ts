@@ -16,6 +16,12 @@ export interface FileSelection {
   hasNotes: boolean;
 }
 
+/** Whether a file has a format in which cameras store GPS positions. */
+export const mayHaveLocation = (name: string) =>
+  /\.(jpe?g|jxl|hei[cf]|avif|png|webp|tiff?|dng|cr[23]|nef|arw|raf|orf|rw2|mp4|m4v|mov|3gp)$/i.test(
+    name,
+  );
+
 export async function selectFiles(backend: Backend, folder: string, path = '') {
   const { folders } = await backend.call('files.folders', {});
   const info = folders.find(({ id, name }) => folder === id || folder === name);

@@ -1,7 +1,7 @@
 import { Notice } from '../components/blocks.tsx';
 import type { Context, Ref } from '../types.js';
 import { confirmAction } from './confirm.tsx';
-import { everyoneIn, otherNames } from './people.ts';
+import { everyoneIn, otherReaders } from './people.ts';
 import { placeOf } from './places.ts';
 
 interface Deletion {
@@ -17,7 +17,7 @@ interface Deletion {
 export async function confirmDelete(context: Context, deletion: Deletion) {
   const { title, ref, remove, onDeleted } = deletion;
   const { space, backend } = await placeOf(context.backend, deletion.space ?? context.space, ref);
-  const isShared = space && otherNames(space).length > 0;
+  const isShared = space && otherReaders(space).length > 0;
   const body = isShared ? (
     <>
       <Notice tone="warn">It is shared, so it is deleted for {everyoneIn(space)}.</Notice>

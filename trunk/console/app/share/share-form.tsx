@@ -5,10 +5,11 @@ import { Notice, type Parent } from '../components/blocks.tsx';
 import { Field, Form } from '../components/controls.tsx';
 import { useLoad } from '../hooks/load.ts';
 import { usePod } from '../hooks/pod.ts';
+import { dateTime } from '../model/format.js';
 import type { Space } from '../types.js';
 import { toast } from '../ui/dialog.js';
 import { type Invite, InviteResult, RoleField, appAddress, createInvite } from './invite.tsx';
-import { type Member, listText, otherNames } from './people.ts';
+import { type Member, listText, otherReaders } from './people.ts';
 import { type Place, canWrite, placeOf } from './places.ts';
 
 /** Leaves room for a number within the pod's limit for the name of a space. */
@@ -66,13 +67,20 @@ export function ShareForm({ title, spaces, items, send, onSent, close, children 
           {canCreate && <option value="">Someone new, by link</option>}
           {writable.map((one) => (
             <option key={one.id} value={one.id}>
-              {`${one.name} (${listText(otherNames(one)) || 'only you so far'})`}
+              {`${one.name} (${listText(otherReaders(one)) || 'only you so far'})`}
             </option>
           ))}
         </select>
       </Field>
       {!space && <RoleField initial={role} onChange={setRole} />}
       <Summary space={space} items={items} />
+      {space && space.invites.length > 0 && (
+        <Notice tone="warn">
+          An invite to {space.name} is open until{' '}
+          {dateTime(Math.max(...space.invites.map((it) => it.expires_ms)))}. Anyone who uses it also
+          gets this. An owner can revoke it under Spaces.
+        </Notice>
+      )}
       {children}
       {!space && address.value === null && (
         <Notice tone="warn">
@@ -87,7 +95,7 @@ export function ShareForm({ title, spaces, items, send, onSent, close, children 
 
 function Summary({ space, items }: { space?: Space; items: string[] }) {
   const who = space
-    ? listText([...otherNames(space), `anyone who joins ${space.name}`])
+    ? listText([...otherReaders(space), `anyone who joins ${space.name} later`])
     : 'the person who opens your link';
   const rows = items.map((item, at) => <li key={at}>{item}</li>);
   return (

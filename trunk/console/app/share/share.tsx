@@ -9,14 +9,15 @@ import { OWN_APP } from '../model/documents.js';
 import { size } from '../model/format.js';
 import { attachmentsOf, titleOf } from '../model/values.js';
 import { unbind } from '../spaces/bindings.tsx';
-import { Members, showWarnings } from '../spaces/members.tsx';
+import { Members, revokeInvites } from '../spaces/members.tsx';
 import type { Context, Fields, Space } from '../types.js';
 import { confirmAction } from './confirm.tsx';
-import { copyFile, selectFiles } from './copy-files.ts';
+import { copyFile, mayHaveLocation, selectFiles } from './copy-files.ts';
 import { moveDocument, readFields } from './move.ts';
-import { listText, otherNames } from './people.ts';
+import { listText, otherReaders } from './people.ts';
 import { type Place, covers, placeOf } from './places.ts';
 import { ShareForm } from './share-form.tsx';
+import { withdrawFiles } from './withdraw-files.tsx';
 
 interface Notes {
   title: string;
@@ -40,15 +41,23 @@ export async function shareNotes(context: Context, notes: Notes) {
     return showPeople(context, title, space, from.writable && mayStop ? stop : undefined);
   }
   if (await findBinding(context, paths)) throw new Error(`Part of ${title} is already shared.`);
-  const items: string[] = [];
-  for (const path of paths) items.push(describe(await readFields(from, path)));
+  const documents: Fields[] = [];
+  for (const path of paths) documents.push(await readFields(from, path));
+  const items = documents.map(describe);
+  const hasPhotos = attachmentsOf(documents).some(({ name }) => mayHaveLocation(name));
   const { spaces } = await backend.call('space.list', {});
   const { folders } = await backend.call('files.folders', {});
   const vault = folders.find((folder) => folder.notes && paths[0].startsWith('notes/'))?.name;
   openDialog(context, `Share ${title}`, (close) => (
-    <ShareNotes {...{ notes, from, vault, spaces, items, close }} />
+    <ShareNotes {...{ notes, from, vault, hasPhotos, spaces, items, close }} />
   ));
 }
+
+const LocationNotice = () => (
+  <Notice tone="warn">
+    Photos and videos can contain the location where they were taken. That is shared too.
+  </Notice>
+);
 
 function describe(fields: Fields) {
   const files = listText(attachmentsOf(fields).map(({ name }) => name));
@@ -64,18 +73,21 @@ interface NotesProps {
   notes: Notes;
   from: Place;
   vault?: string;
+  hasPhotos: boolean;
   spaces: Space[];
   items: string[];
   close(): void;
 }
 
-function ShareNotes({ notes: { title, paths, onMoved }, from, vault, ...form }: NotesProps) {
+function ShareNotes({ notes, from, vault, hasPhotos, ...form }: NotesProps) {
+  const { title, paths, onMoved } = notes;
   const [keepsCopy, setKeepsCopy] = useState(false);
   const moved = useRef<string[]>([]).current;
   const send = async (to: Place, index: number) =>
     moved.push(await moveDocument(from, to, paths[index], keepsCopy));
   return (
     <ShareForm {...form} title={title} send={send} onSent={(to) => onMoved?.(to.space?.id, moved)}>
+      {hasPhotos && <LocationNotice />}
       {vault && (
         <Notice tone="warn">
           A shared note stays in Notes, but its file leaves your folder “{vault}” until you stop
@@ -101,15 +113,12 @@ async function stopSharing(context: Context, notes: Notes, space: Space, close: 
   if (binding?.space === space.id) return unbind(context, binding, () => finish(paths));
   if (binding) throw new Error(`It cannot become private while you share “${binding.path}”.`);
   const [from, to] = [await placeOf(backend, space.id), await placeOf(backend)];
-  const body = `It becomes private, and is deleted for ${listText(otherNames(space)) || 'others'}.
+  const body = `It becomes private, and is deleted for ${listText(otherReaders(space)) || 'others'}.
     What was shared so far stays in their Trash. Open invites to ${space.name} stop working.`;
   const moved: string[] = [];
   const question = { title: `Stop sharing ${title}?`, submit: 'Stop sharing', body };
   confirmAction(context, question, async () => {
-    // A person who joined later could still read it in the trash.
-    const { invites } = await backend.call('space.show', { space: space.id });
-    for (const { id: invite } of invites)
-      showWarnings(await backend.call('space.uninvite', { space: space.id, invite }));
+    await revokeInvites(context, space.id);
     for (const path of paths.slice(moved.length)) moved.push(await moveDocument(from, to, path));
     finish(moved);
   });
@@ -134,8 +143,16 @@ type Files = { folder: string; path?: string; space?: string };
 
 /** Copies a private folder, directory or file into a space. For a shared one, manages people. */
 export async function shareFiles(context: Context, { folder, path, space: id }: Files) {
-  const { backend, space } = await placeOf(context.backend, id);
-  if (space) return showPeople(context, path || 'folder', space);
+  const { backend, space, writable } = await placeOf(context.backend, id);
+  if (space) {
+    const stop = (close: () => void) => (
+      <Button onClick={() => withdrawFiles(context, { space, folder, path }, close)}>
+        Stop sharing
+      </Button>
+    );
+    const mayStop = writable && space.role === 'owner';
+    return showPeople(context, path || 'folder', space, mayStop ? stop : undefined);
+  }
   const selection = await selectFiles(backend, folder, path);
   const { target, files, omitted, hasNotes } = selection;
   if (files.length === 0) throw new Error(`${target} has no files to share.`);
@@ -153,6 +170,7 @@ export async function shareFiles(context: Context, { folder, path, space: id }: 
         {omitted > 0 && ' Hidden files and links are left out.'}
         {hasNotes && ' Share this folder’s notes from Notes.'}
       </Notice>
+      {files.some((file) => mayHaveLocation(file.path)) && <LocationNotice />}
     </ShareForm>
   ));
 }

@@ -31,7 +31,7 @@ export function Members({ id }: { id: string }) {
             {space.members.map((member) => (
               <MemberRow key={member.id} space={space} member={member} />
             ))}
-            {space.role === 'owner' && <OwnerRows space={space} />}
+            <AccessRows space={space} />
           </Card>
         </div>
       )}
@@ -43,7 +43,14 @@ export function showWarnings({ warnings }: Space) {
   if (warnings.length > 0) dialog('Saved').finish(warningNotices(warnings));
 }
 
-function OwnerRows({ space: { id: space, invites, hosted } }: { space: Space }) {
+/** Part of withdrawing an item: a person who joined later could still read it in the trash. */
+export async function revokeInvites({ backend }: Context, space: string) {
+  const { invites } = await backend.call('space.show', { space });
+  for (const { id: invite } of invites)
+    showWarnings(await backend.call('space.uninvite', { space, invite }));
+}
+
+function AccessRows({ space: { id: space, role: own, invites, hosted } }: { space: Space }) {
   const { backend, monitor } = usePod();
   const refresh = () => monitor.refresh();
   const revoke = (invite: string) =>
@@ -57,10 +64,10 @@ function OwnerRows({ space: { id: space, invites, hosted } }: { space: Space }) 
           title={`Invite for ${count(uses, 'person', 'people')}`}
           detail={`${ROLE_NAMES[role]} · Expires ${dateTime(expiry)}`}
         >
-          <Button onClick={() => revoke(id)}>Revoke</Button>
+          {own === 'owner' && <Button onClick={() => revoke(id)}>Revoke</Button>}
         </Row>
       ))}
-      {!hosted && (
+      {own === 'owner' && !hosted && (
         <Row icon="cloud-peer" title="No cloud peer" detail="Syncs only with the owner’s computer.">
           <Button onClick={() => backend.call('space.host', { space }).then(refresh)}>
             Use my cloud peer

@@ -1,0 +1,55 @@
+// Takes a folder, directory or file out of a space.
+
+import { listEntries } from '../files/contents.ts';
+import { inSpace } from '../model/spaces.js';
+import { revokeInvites } from '../spaces/members.tsx';
+import type { Context, Space } from '../types.js';
+import { href } from '../ui/route.js';
+import { confirmAction } from './confirm.tsx';
+import { copyFile, selectFiles } from './copy-files.ts';
+import { everyoneIn } from './people.ts';
+
+/** The private folder for the copies. Files that members added or changed exist nowhere else. */
+const KEPT = 'No longer shared';
+
+type Shared = { space: Space; folder: string; path?: string };
+
+export async function withdrawFiles(context: Context, shared: Shared, onDone: () => void) {
+  const { space, folder, path } = shared;
+  const backend = inSpace(context.backend, space.id);
+  const { target, omitted } = await selectFiles(backend, folder, path);
+  let keepsCopy = true;
+  const body = (
+    <>
+      <p>
+        The shared files are deleted for {everyoneIn(space)}, also from synced folders. Open invites
+        to {space.name} stop working.
+      </p>
+      <p>Members, and anyone you invite later, can still find the files in Trash.</p>
+      <label class="check">
+        <input type="checkbox" defaultChecked onChange={() => (keepsCopy = !keepsCopy)} />
+        Keep a private copy in “{KEPT}”{omitted > 0 && ', without hidden files and links'}
+      </label>
+    </>
+  );
+  const question = { title: `Stop sharing ${path ?? target}?`, submit: 'Stop sharing', body };
+  confirmAction(context, question, async () => {
+    await revokeInvites(context, space.id);
+    const entries = path ? [{ path }] : await listEntries({ backend, id: folder }, '');
+    if (keepsCopy) await keepCopy(context, shared);
+    for (const top of new Set(entries.map((entry) => entry.path)))
+      await backend.call('files.delete', { folder, path: top, recursive: true });
+    onDone();
+    location.replace(href('files'));
+  });
+}
+
+async function keepCopy({ backend }: Context, { space, folder, path }: Shared) {
+  const from = inSpace(backend, space.id);
+  const selection = await selectFiles(from, folder, path);
+  await backend.call('files.create', { name: KEPT });
+  for (const file of selection.files) {
+    const copy = { ...file, path: `${selection.target}/${file.path}` };
+    await copyFile(from, backend, { ...selection, target: KEPT }, copy);
+  }
+}

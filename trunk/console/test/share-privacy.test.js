@@ -1,0 +1,124 @@
+// The Share dialogs name everyone who can read, and send only what the user sees.
+
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Tab, launch, skip } from './browser.js';
+import { Pod, folderWith, until } from './pod.js';
+import { calendar, card, davClient, findRecord, storeOutdated } from './records.js';
+
+const SPACE = ['--space', 'Family'];
+const INVITED = '1 person with an open invite';
+
+const closed = (tab) => tab.page.locator('dialog').first().waitFor({ state: 'detached' });
+
+test('sharing reveals nothing unexpected', { skip }, async (t) => {
+  const pod = await Pod.withIdentity(t);
+  await pod.run('space', 'create', 'Family');
+  await pod.run('space', 'invite', 'Family');
+  const world = { pod, dav: await davClient(pod), tab: await Tab.open(await launch(t), pod) };
+  await t.test('a cleared note is not shared', () => contacts(world));
+  await t.test('an edited occurrence drops the text of its series', () => occurrence(world));
+  await t.test('photos are shared with a warning, and withdrawn', () => photos(world));
+});
+
+async function chooseFamily(tab, title) {
+  const dialog = await tab.openDialog('Share', `Share ${title}`);
+  await dialog.field('Share with').selectOption({ label: `Family (${INVITED})` });
+  await dialog.sees(`This goes to ${INVITED}`);
+  return dialog;
+}
+
+async function chooseOccurrence(tab, title, verb) {
+  const details = await tab.openDialog(new RegExp(title), title);
+  await details.confirm(verb, `${verb} a repeating event`, 'Only this event');
+}
+
+async function contacts({ pod, dav, tab }) {
+  await storeOutdated(pod, dav, 'Bo');
+  await dav('contacts/default/a.vcf', card('Cy', 'NOTE:secret'));
+  // These lines are too long for a field, and are stored as an attachment.
+  await dav('contacts/default/b.vcf', card('Di', 'NOTE:secret', `X-LONG:${'a'.repeat(100_000)}`));
+  const { path } = await findRecord(pod, 'contacts', 'Di');
+  await pod.run('data', 'set', path, '{"note": {"$delete": true}}', '--merge');
+  await tab.go('Contacts');
+  await tab.click(/Cy/);
+  const editor = await tab.openDialog('Edit', 'Edit contact');
+  await editor.fill({ Note: '' });
+  await editor.click('Save');
+  await closed(tab);
+  assert.doesNotMatch(JSON.stringify(await findRecord(pod, 'contacts', 'Cy')), /secret/);
+  for (const name of ['Bo', 'Di']) {
+    await tab.click(new RegExp(`${name}$`));
+    await tab.page.getByRole('heading', { name, exact: true }).waitFor();
+    await (await chooseFamily(tab, name)).click('Share');
+    await closed(tab);
+    const { fields } = await findRecord(pod, 'contacts', name, ...SPACE);
+    assert.match(fields.vcard, /X-KEPT/);
+    assert.doesNotMatch(JSON.stringify(fields), /secret|__blob__/);
+  }
+  await tab.page.reload();
+  const deletion = await tab.openDialog('Delete', 'Delete Di?');
+  await deletion.sees(`it is deleted for you and ${INVITED}`);
+  await deletion.audit('delete-invited');
+  await deletion.click('Cancel');
+  const people = await tab.openDialog('Share', 'Share Di');
+  const stop = await people.openDialog('Stop sharing', 'Stop sharing Di?');
+  await stop.sees(`deleted for ${INVITED}`);
+  await stop.audit('stop-invited');
+  await stop.click('Cancel');
+  await people.click('Done');
+  await tab.go('Spaces');
+  await tab.sees('1 member, 1 invited');
+  await tab.click(/^Family/);
+  await tab.page.locator('.tabs').getByRole('button', { name: 'Data' }).click();
+  const bind = await tab.openDialog('Share', 'Share with Family');
+  await bind.sees(`Visible to you and ${INVITED}`);
+  await bind.audit('bind-invited');
+  await bind.click('Cancel');
+}
+
+async function occurrence({ pod, dav, tab }) {
+  const lines = ['SUMMARY:Choir', 'DTSTART:20200106T120000Z', 'RRULE:FREQ=WEEKLY'];
+  await dav('calendars/default/a.ics', calendar('VEVENT', 'a', [...lines, 'DESCRIPTION:secret']));
+  await tab.go('Calendar');
+  await chooseOccurrence(tab, 'Choir', 'Edit');
+  const editor = tab.dialog('Edit event');
+  await editor.fill({ Title: 'Concert', Description: '' });
+  await editor.click('Save');
+  await closed(tab);
+  assert.doesNotMatch(JSON.stringify(await findRecord(pod, 'events', 'Concert')), /secret/);
+  await chooseOccurrence(tab, 'Concert', 'Delete');
+  await until('it is deleted', async () => !(await findRecord(pod, 'events', 'Concert')));
+  assert.match(await dav('calendars/default/a.ics'), /\r\nEXDATE:\d{8}T120000Z\r\n/);
+}
+
+async function photos({ pod, tab }) {
+  await tab.go('Files');
+  await tab.choose('Upload', `${await folderWith('camera', { 'a.heic': 'picture' })}/a.heic`);
+  const upload = tab.dialog('Upload 1 file');
+  await upload.fill({ Name: 'Holiday' });
+  await upload.click('Upload');
+  await tab.sees('1 item');
+  const share = await chooseFamily(tab, 'Holiday');
+  await share.sees('the location where they were taken');
+  await share.audit('share-invited');
+  await share.click('Share');
+  await tab.click('All folders', /Shared · Family/);
+  const people = await tab.openDialog('Share', 'Share folder');
+  await people.sees('Invite for 1 person');
+  await people.audit('folder-people');
+  const stop = await people.openDialog('Stop sharing', 'Stop sharing Holiday?');
+  await stop.sees(`deleted for you and ${INVITED}`);
+  await stop.audit('withdraw-folder');
+  await stop.click('Stop sharing');
+  await closed(tab);
+  assert.deepEqual((await pod.run('space', 'show', 'Family')).invites, []);
+  await tab.click(/Shared · Family/);
+  await tab.sees('No files here');
+  await tab.click('All folders', /^No longer shared/);
+  await tab.sees('1 item');
+  await tab.click(/^Holiday/);
+  await tab.control(/a\.heic/).waitFor();
+  const again = await tab.openDialog('Share', 'Share Holiday');
+  await again.field('Share with').selectOption({ label: 'Family (only you so far)' });
+}
