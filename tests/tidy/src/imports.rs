@@ -41,6 +41,7 @@ pub const TABLE: &[Row] = &[
     io("root/bucket", &["root/store", "root/records", "root/rate"]),
     io("root/pin", &["root/block"]),
     pure("trunk/schema", &["root/block"]),
+    pure("trunk/lines", &["root/block", "trunk/schema"]),
     pure("trunk/files", &["trunk/schema"]),
     pure("trunk/folder", &["root/block", "trunk/files"]),
     pure("trunk/worker", &[]),
@@ -49,7 +50,7 @@ pub const TABLE: &[Row] = &[
         "trunk/engine",
         &["root/block", "root/seal", "root/identity", "root/log", "root/replica", "trunk/doc"],
     ),
-    pure("trunk/import", &[]),
+    pure("trunk/import", &["trunk/lines"]),
     pure("trunk/api", &["trunk/schema"]),
     pure("trunk/signup", &["root/block", "root/identity", "root/channel", "trunk/api"]),
     pure(
@@ -67,6 +68,7 @@ pub const TABLE: &[Row] = &[
     pure(
         "trunk/space",
         &[
+            "trunk/lines",
             "trunk/schema",
             "root/block",
             "root/seal",
@@ -99,6 +101,7 @@ pub const TABLE: &[Row] = &[
     pure(
         "trunk/handlers",
         &[
+            "trunk/lines",
             "root/block",
             "root/seal",
             "root/identity",
@@ -176,7 +179,15 @@ pub const TABLE: &[Row] = &[
     ),
     io(
         "trunk/mcp",
-        &["root/store", "trunk/schema", "trunk/api", "trunk/request", "trunk/lens", "trunk/home"],
+        &[
+            "trunk/lines",
+            "root/store",
+            "trunk/schema",
+            "trunk/api",
+            "trunk/request",
+            "trunk/lens",
+            "trunk/home",
+        ],
     ),
     io("trunk/directory", &["trunk/files", "trunk/folder"]),
     io(
@@ -448,6 +459,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/dav",
         &[
+            "trunk/lines",
             "root/block",
             "root/seal",
             "trunk/import",

@@ -200,7 +200,7 @@ pub const CHECKS: &[Check] = &[
     },
     Check {
         name: "minimal",
-        about: "the Rust SDK compiles without its default features",
+        about: "the lean build of the Rust SDK compiles",
         daily: false,
         needs: &[],
         run: minimal,
@@ -252,7 +252,7 @@ fn tidy(root: &Path, options: Options) -> Outcome {
 /// Nightly, because this selection of features compiles most dependencies again.
 fn minimal(root: &Path, options: Options) -> Outcome {
     let check = ["check", "--locked", "--quiet", "-p", "rhizome-sdk", "--no-default-features"];
-    Step::cargo(&check).silent().run(root, options.long)
+    Step::cargo(&check).set("RUSTFLAGS", "--cfg rhizome_lean").silent().run(root, options.long)
 }
 
 fn it(root: &Path, options: Options) -> Outcome {

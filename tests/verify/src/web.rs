@@ -19,6 +19,7 @@ pub const PURE: &[&str] = &[
     "rhizome-cluster",
     "rhizome-replica",
     "rhizome-schema",
+    "rhizome-lines",
     "rhizome-files",
     "rhizome-folder",
     "rhizome-worker",
