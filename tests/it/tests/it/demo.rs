@@ -67,3 +67,12 @@ async fn the_demo_shows_notes_of_other_programs() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_demo_accepts_data_with_the_names_and_values_that_it_writes() {
+    let folder = tempfile::tempdir().unwrap();
+    let table = folder.path().join("counters.csv");
+    let rows = "place,rating,new_rating,count\non the train,5,5,3\non the train,5,5,4\n";
+    std::fs::write(&table, rows).unwrap();
+    shows(&table, "csv").await;
+}

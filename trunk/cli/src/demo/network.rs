@@ -15,6 +15,25 @@ use std::time::{Duration, Instant};
 /// How many documents are looked through for one with a text to edit.
 const LOOKED_AT: u64 = 100;
 
+/// The fields that only one device writes. The imported document has neither.
+struct OwnFields {
+    rating: String,
+    place: String,
+}
+
+impl OwnFields {
+    fn absent_from(fields: &Value) -> Self {
+        let unused = |name: &str| {
+            let mut name = name.to_owned();
+            while fields.get(&name).is_some() {
+                name.insert_str(0, "new_");
+            }
+            name
+        };
+        Self { rating: unused("rating"), place: unused("place") }
+    }
+}
+
 /// Cuts, writes on both sides, mends, compares.
 pub(super) async fn show(stage: &mut Stage<'_>) -> Result<(), ApiError> {
     stage.story.chapter("Offline edits");
@@ -28,13 +47,15 @@ pub(super) async fn show(stage: &mut Stage<'_>) -> Result<(), ApiError> {
     stage.story.fact("disconnected all devices");
     stage.story.note(&format!("both now edit the same note: {old}"));
     let path = &document.path;
-    let ours = json!({ "rating": 5, &field: texts[0] });
-    let theirs = json!({ "place": "on the train", &field: texts[1] });
+    let own = OwnFields::absent_from(&document.fields);
+    let OwnFields { rating, place } = &own;
+    let ours = json!({ rating: 5, &field: texts[0] });
+    let theirs = json!({ place: "on the train", &field: texts[1] });
     let on_laptop = edit(&stage.laptop, path, ours).await?;
-    stage.story.found(&format!("laptop saved rating and {field} to disk"), on_laptop);
+    stage.story.found(&format!("laptop saved {rating} and {field} to disk"), on_laptop);
     let on_phone = edit(&stage.phone, path, theirs).await?;
-    stage.story.found(&format!("phone saved place and {field} of the same note"), on_phone);
-    apart(stage, path).await?;
+    stage.story.found(&format!("phone saved {place} and {field} of the same note"), on_phone);
+    apart(stage, path, &own).await?;
     for place in [&stage.laptop, &stage.phone, &stage.cloud] {
         place.cable().mend();
     }
@@ -45,7 +66,8 @@ pub(super) async fn show(stage: &mut Stage<'_>) -> Result<(), ApiError> {
     stage.story.found(same, merged);
     stage.story.note(&format!("state {}", hash.state_hash));
     let seen = merged_document(stage, path).await?;
-    check(&seen, &field, &texts)?;
+    check(&seen, &own, &field, &texts)?;
+    stage.story.fact(&format!("merged: {rating} from the laptop, {place} from the phone"));
     stage.figures.cut = Cut {
         laptop_write_ms: ms(on_laptop),
         phone_write_ms: ms(on_phone),
@@ -112,10 +134,10 @@ async fn get(place: &Place, path: &str) -> Result<Document, ApiError> {
 }
 
 /// Checks that neither side saw what the other wrote.
-async fn apart(stage: &Stage<'_>, path: &str) -> Result<(), ApiError> {
+async fn apart(stage: &Stage<'_>, path: &str, own: &OwnFields) -> Result<(), ApiError> {
     let ours = get(&stage.laptop, path).await?;
     let theirs = get(&stage.phone, path).await?;
-    if ours.fields["place"] == "on the train" || theirs.fields["rating"] == 5 {
+    if ours.fields[&own.place] == "on the train" || theirs.fields[&own.rating] == 5 {
         let message = "a write was replicated while the devices were disconnected";
         return Err(ApiError::new(Problem::INTERNAL, message));
     }
@@ -135,11 +157,16 @@ async fn merged_document(stage: &Stage<'_>, path: &str) -> Result<Document, ApiE
 }
 
 /// Checks that both sides' own fields are there, and of the shared one a value and what yielded.
-fn check(seen: &Document, field: &str, texts: &[String; 2]) -> Result<(), ApiError> {
+fn check(
+    seen: &Document,
+    own: &OwnFields,
+    field: &str,
+    texts: &[String; 2],
+) -> Result<(), ApiError> {
     let shared = seen.fields[field].as_str().unwrap_or_default();
-    let lost = if seen.fields["rating"] != 5 {
+    let lost = if seen.fields[&own.rating] != 5 {
         "the laptop's edit"
-    } else if seen.fields["place"] != "on the train" {
+    } else if seen.fields[&own.place] != "on the train" {
         "the phone's edit"
     } else if !texts.iter().any(|text| text == shared) {
         "the field that both wrote"
@@ -161,7 +188,6 @@ async fn tell(
     let shared = seen.fields[field].as_str().unwrap_or_default();
     let [ours, theirs] = texts;
     let (winner, loser) = if shared == ours { ("laptop", theirs) } else { ("phone", ours) };
-    stage.story.fact("merged: rating from the laptop, place from the phone");
     stage.story.fact(&format!("both changed {field}: the {winner}'s value wins"));
     let kept = format::counted(seen.conflicts, "value is kept", "values are kept");
     stage.story.note(&format!("{kept} for conflict resolution: {loser}"));
@@ -185,8 +211,9 @@ mod tests {
     #[test]
     fn a_merge_that_lost_something_is_an_error() {
         let texts = ["A (laptop)".to_owned(), "A (phone)".to_owned()];
+        let own = OwnFields::absent_from(&json!({"title": "A"}));
         let check = |fields, conflicts| {
-            check(&merged(fields, conflicts), "title", &texts).map_err(|error| error.message)
+            check(&merged(fields, conflicts), &own, "title", &texts).map_err(|error| error.message)
         };
         let whole = json!({"rating": 5, "place": "on the train", "title": "A (phone)"});
         assert_eq!(check(whole.clone(), 1), Ok(()));

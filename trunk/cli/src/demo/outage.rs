@@ -29,8 +29,8 @@ const ALONE_LIMIT: Duration = Duration::from_secs(3);
 /// How long laptop and phone may need to have each other's writes.
 const EXCHANGE_LIMIT: Duration = Duration::from_secs(30);
 
-/// Where the counters are.
-const COLLECTION: &str = "counters";
+/// Where the counters are. An import never derives a collection name with a dot.
+const COLLECTION: &str = "demo.counters";
 
 /// Kills the cloud peer, writes without it, starts it again.
 pub(super) async fn show(stage: &mut Stage<'_>) -> Result<(), ApiError> {
@@ -198,7 +198,7 @@ mod tests {
 
     #[test]
     fn counters_have_paths_that_sort_by_writer() {
-        assert_eq!(counter("laptop", 7), "counters/laptop-07");
+        assert_eq!(counter("laptop", 7), "demo.counters/laptop-07");
         let fields = one_more("counters/a").fields;
         assert_eq!(fields["count"], json!({"$increment": 1}));
     }
