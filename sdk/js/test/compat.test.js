@@ -2,7 +2,6 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
@@ -12,11 +11,10 @@ import { getAuth, signInAnonymously } from '@rhizome/sdk/auth';
 import * as F from '@rhizome/sdk/firestore';
 import * as S from '@rhizome/sdk/storage';
 import { emptyFolder } from './browser/build.js';
-import { RELEASES, released } from './compat/releases.js';
+import { RELEASES, readJson, released } from './compat/releases.js';
 import { surface } from './compat/surface.js';
 
 const PACKAGE = fileURLToPath(new URL('..', import.meta.url));
-const readJson = (release, name) => JSON.parse(readFileSync(released(release, name), 'utf8'));
 
 function unpack(t, release, folder) {
   const cwd = emptyFolder(t);

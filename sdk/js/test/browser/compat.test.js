@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { HOST, RELEASES, released } from '../compat/releases.js';
+import { HOST, HOST_PORT, RELEASES, inAccount, lockPorts, readJson, released, releasesSince } from '../compat/releases.js';
 import { NativePod, skip as noPod } from '../native.js';
 import { eventually } from '../spaces-support.js';
 import { Browser, program } from './chromium.js';
@@ -22,8 +22,12 @@ for (const release of RELEASES.slice(1)) {
   test(`a space of ${release} opens offline, and its host confirms the unsent change`, { skip: skip || noPod }, (t) => checkSpace(t, release));
 }
 
-async function tabWith(t, recorded) {
-  const page = await (await Browser.start(t)).tab();
+for (const release of releasesSince('250cd8e3')) {
+  test(`an account of ${release} opens offline, sends its changes, and accepts its words and passkey`, { skip: skip || noPod }, (t) => checkAccount(t, release));
+}
+
+async function tabWith(browser, recorded) {
+  const page = await browser.tab();
   await page.evaluate(async (all) => (await import('/test/compat/storage.js')).restore(all), recorded);
   return page;
 }
@@ -33,7 +37,7 @@ async function checkIdentity(t, release) {
   const identity = recorded.stores.identity.filter(([key]) => key !== 'index');
   assert.equal(identity.length, recorded.stores.identity.length - 1);
   const unindexed = { ...recorded, name: 'rhizome/unindexed', stores: { ...recorded.stores, identity } };
-  const page = await tabWith(t, [recorded, unindexed]);
+  const page = await tabWith(await Browser.start(t), [recorded, unindexed]);
   for (const name of ['test', 'unindexed']) {
     assert.deepEqual(await page.evaluate(writeAndRead, name), {
       documents: [
@@ -49,13 +53,41 @@ async function checkIdentity(t, release) {
   }
 }
 
-async function checkSpace(t, release) {
+async function stoppedHost(t, archive) {
+  await lockPorts(HOST_PORT);
   const host = await NativePod.empty(t, HOST);
   await host.stop();
   rmSync(host.folder, { recursive: true });
   mkdirSync(host.folder);
-  execFileSync('tar', ['-xmzf', released(release, 'space-host.tar.gz')], { cwd: host.folder });
-  const page = await tabWith(t, databases(release, 'indexeddb-space.json.gz'));
+  execFileSync('tar', ['-xmzf', archive], { cwd: host.folder });
+  return host;
+}
+
+async function checkAccount(t, release) {
+  const { link, kit, prf, account, contents, sent, synced, passkeys } = readJson(release, 'account.json');
+  const [host, browser] = [await stoppedHost(t, released(release, 'account-host.tar.gz')), await Browser.start(t)];
+  const page = await tabWith(browser, databases(release, 'indexeddb-account.json.gz'));
+  assert.deepEqual(await inAccount(page, 'readAccount'), account);
+  assert.deepEqual(await inAccount(page, 'readContents'), contents);
+  assert.deepEqual((await inAccount(page, 'readSync')).map(({ settled }) => settled), [false, false]);
+  await page.close();
+
+  // The recorded browser is closed, so all data must come from the host.
+  await host.run();
+  const other = await browser.tab();
+  await inAccount(other, 'signIn', { link, prf });
+  await eventually(() => inAccount(other, 'readContents'), sent);
+
+  const reopened = await browser.tab();
+  await eventually(() => inAccount(reopened, 'readSync'), synced);
+  await eventually(() => inAccount(other, 'readContents'), contents);
+  assert.deepEqual(await inAccount(reopened, 'readPasskeys'), passkeys);
+  await reopened.evaluate((words) => globalThis.rhizome.account.confirmKit(words), kit);
+}
+
+async function checkSpace(t, release) {
+  const host = await stoppedHost(t, released(release, 'space-host.tar.gz'));
+  const page = await tabWith(await Browser.start(t), databases(release, 'indexeddb-space.json.gz'));
   const contents = { members: ['Ana', 'Cleo'], notes: [['Rome', undefined], ['confirmed', 'seat 12'], ['offline', 'seat 13']], damaged: false };
   assert.deepEqual(await page.evaluate(readSpace), { ...contents, settled: false });
   await host.run();

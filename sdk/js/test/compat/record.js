@@ -11,7 +11,7 @@ import { emptyFolder } from '../browser/build.js';
 import { Browser } from '../browser/chromium.js';
 import { NativePod } from '../native.js';
 import { PLAN, eventually } from '../spaces-support.js';
-import { HOST } from './releases.js';
+import { HOST, inAccount } from './releases.js';
 import { surface } from './surface.js';
 
 const [released, out] = process.argv.slice(2).map((path) => resolve(path));
@@ -106,6 +106,11 @@ record('indexeddb.json.gz', async (t) => {
   return gzipSync(JSON.stringify(databases));
 });
 
+async function saveHost(host, name) {
+  await host.stop();
+  execFileSync('tar', ['-czf', join(out, name), '--exclude=./run', '--exclude=./apps.json', '--exclude=*.log', '.'], { cwd: host.folder });
+}
+
 record('indexeddb-space.json.gz', async (t) => {
   const [host, ana] = [await NativePod.empty(t, HOST), await NativePod.empty(t, ['--listen', '127.0.0.1:24636'])];
   await ana.ask('identity.create', { name: 'Ana', device_name: 'laptop', kind: 'laptop' });
@@ -122,8 +127,7 @@ record('indexeddb-space.json.gz', async (t) => {
   }, await ana.ask('space.invite', { space: 'Trip' }));
   await eventually(() => page.evaluate('space.status().then((it) => it.settled && it.current)'), true);
   await ana.stop();
-  await host.stop();
-  execFileSync('tar', ['-czf', join(out, 'space-host.tar.gz'), '--exclude=./run', '--exclude=./apps.json', '--exclude=*.log', '.'], { cwd: host.folder });
+  await saveHost(host, 'space-host.tar.gz');
   const databases = await page.evaluate(async () => {
     const { rhizome, space, db, dump } = globalThis;
     await db.doc('notes/unsent').set({ body: 'offline', file: await space.uploadAttachment(new Blob(['seat 13'])) });
@@ -132,3 +136,27 @@ record('indexeddb-space.json.gz', async (t) => {
   });
   return gzipSync(JSON.stringify(databases));
 });
+
+record('indexeddb-account.json.gz', async (t) => {
+  const [host, page] = [await NativePod.empty(t, HOST), await recordingTab(t)];
+  await addAuthenticator(page);
+  const { url: link } = await host.ask('admin.signup.create', {});
+  const secrets = await inAccount(page, 'signUp', link);
+  await inAccount(page, 'write', 'sent');
+  const synced = Array(2).fill({ settled: true, damaged: false });
+  await eventually(() => inAccount(page, 'readSync'), synced);
+  await eventually(() => page.evaluate('rhizome.pendingAttachments()'), 0);
+  const hosted = { synced, sent: await inAccount(page, 'readContents'), passkeys: await inAccount(page, 'readPasskeys') };
+  await saveHost(host, 'account-host.tar.gz');
+  await inAccount(page, 'write', 'unsent');
+  const stored = { account: await inAccount(page, 'readAccount'), contents: await inAccount(page, 'readContents') };
+  writeFileSync(join(out, 'account.json'), `${JSON.stringify({ link, ...secrets, ...hosted, ...stored })}\n`);
+  return gzipSync(JSON.stringify(await page.evaluate('rhizome.close().then(dump)')));
+});
+
+async function addAuthenticator(page) {
+  const session = await page.context().newCDPSession(page);
+  await session.send('WebAuthn.enable');
+  const abilities = { hasResidentKey: true, hasUserVerification: true, isUserVerified: true, hasPrf: true };
+  await session.send('WebAuthn.addVirtualAuthenticator', { options: { protocol: 'ctap2', ctap2Version: 'ctap2_1', transport: 'internal', ...abilities } });
+}

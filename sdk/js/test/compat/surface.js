@@ -12,7 +12,7 @@ import ts from 'typescript';
 export async function surface(folder) {
   const { exports } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
   const files = Object.values(exports).map(({ types }) => types && join(folder, types)).filter(Boolean);
-  const program = ts.createProgram(files, { noLib: true, types: [], module: ts.ModuleKind.NodeNext });
+  const program = ts.createProgram(files, { lib: ['lib.es5.d.ts'], types: [], module: ts.ModuleKind.NodeNext });
   const checker = program.getTypeChecker();
   const names = (type) => checker.getPropertiesOfType(type).map(({ name }) => name).filter((name) => /^(?!prototype$)[a-z]/i.test(name));
   const found = {};

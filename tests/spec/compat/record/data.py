@@ -10,6 +10,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 import features
+import files
 import hosted
 import household
 from pods import Pod, Pods, add_host, command_tree, link, pack, settle, wait_for
@@ -116,7 +117,9 @@ def misread(out, pods):
 def main(out):
     out.mkdir(exist_ok=True)
     recorders = {"household": household.record, "pruned": pruned, "voters": voters, "apps": apps, "import": imports,
-                 "features": features.record, "handles": hosted.on_disk, "bucket": hosted.in_bucket, "misread": misread}
+                 "features": features.record, "handles": hosted.on_disk, "bucket": hosted.in_bucket, "files": files.record}
+    if out.name == "30379e53":
+        recorders["misread"] = misread
     for name, record in recorders.items():
         if not (out / name).exists():
             with Pods() as pods:

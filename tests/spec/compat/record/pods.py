@@ -207,7 +207,7 @@ def command_tree(pod, path=()):
 def pack(out, *pods, also=()):
     """Archives the folders of stopped pods and the paths `also`, without logs, sockets and owners."""
     def entry_of(entry):
-        if Path(entry.name).name == "run" or ".log" in Path(entry.name).suffixes:
+        if Path(entry.name).name == "run" or (".log" in Path(entry.name).suffixes and entry.name.count("/") == 1):
             return None
         return entry.replace(uid=0, gid=0, uname="", gname="", deep=False)
 

@@ -114,7 +114,10 @@ async fn attachments_move_to_packs_with_the_first_prune(release: &str) {
     let laptop = recording.start("laptop").await;
     crate::collection::forget(&laptop).await;
     let packs = crate::support::folder::store_files(&laptop, "pack");
-    assert!(packs[0].ends_with("00000001.pack"), "{packs:?}");
+    // Later releases write attachments to a pack at once, so no segment is left to adopt.
+    let is_adopted = matches!(release, "d6b3d5f5" | "30379e53");
+    let first = if is_adopted { "00000001.pack" } else { "1000000001.pack" };
+    assert!(packs[0].ends_with(first), "{packs:?}");
     let adopted = std::fs::read(&packs[0]).unwrap();
     assert!(!crate::support::folder::contains(&adopted, b"event"), "the history is erased");
     recording.assert_intact(&laptop, "laptop");

@@ -9,15 +9,20 @@ use serde_json::json;
 use std::fs;
 use std::path::Path;
 
-const RELEASE: &str = "30379e53";
-
 const IDENTITY: &[&str] = &["attachments", "schemas", "lens", "reducer", "imports", "bindings"];
 const SPACE: &[&str] = &["spaces", "space documents", "space attachments", "proposals"];
 const DESK: &[&str] = &["bound document", "pruned history", "grants", "pins", "schedule"];
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_member_opens_alone() {
-    let mut recording = Recording::open(RELEASE, "features").await;
+test_each_release!(
+    after_first:
+    each_member_opens_alone,
+    members_continue_their_work_together,
+    a_backup_and_a_pin_restore_with_their_space,
+    a_host_backup_restores_its_tenant_and_site,
+);
+
+async fn each_member_opens_alone(release: &str) {
+    let mut recording = Recording::open(release, "features").await;
     for name in ["desk", "travel", "ben"] {
         let node = recording.start(name).await;
         let expected = &recording.expected[name];
@@ -39,9 +44,8 @@ async fn each_member_opens_alone() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn members_continue_their_work_together() {
-    let mut recording = Recording::open(RELEASE, "features").await;
+async fn members_continue_their_work_together(release: &str) {
+    let mut recording = Recording::open(release, "features").await;
     let cloud = recording.start("cloud").await;
     assert_host(&recording, &cloud).await;
     let (desk, _travel) = (recording.start("desk").await, recording.start("travel").await);
@@ -71,9 +75,8 @@ async fn members_continue_their_work_together() {
     run(&desk, &["pin", "verify", "again"]);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_backup_and_a_pin_restore_with_their_space() {
-    let mut recording = Recording::open(RELEASE, "features").await;
+async fn a_backup_and_a_pin_restore_with_their_space(release: &str) {
+    let mut recording = Recording::open(release, "features").await;
     // An empty host refuses at once, so the space's restore does not wait for a timeout.
     fs::remove_dir_all(recording.unpacked("cloud")).unwrap();
     fs::create_dir(recording.unpacked("cloud")).unwrap();
@@ -98,9 +101,8 @@ async fn a_backup_and_a_pin_restore_with_their_space() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_host_backup_restores_its_tenant_and_site() {
-    let mut recording = Recording::open(RELEASE, "features").await;
+async fn a_host_backup_restores_its_tenant_and_site(release: &str) {
+    let mut recording = Recording::open(release, "features").await;
     let (dir, backup) = (recording.unpacked("cloud"), recording.unpacked("host-backup"));
     fs::remove_dir_all(&dir).unwrap();
     let mut restore = rhizome(Path::new(&dir), &["admin", "backup", "restore", &backup]);

@@ -12,13 +12,16 @@ use std::fs;
 use std::path::PathBuf;
 use tokio::task::block_in_place;
 
-const RELEASE: &str = "30379e53";
-
 const CONTACTS: &[&str] = &["handle", "friends", "inbox"];
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn handles_friends_and_the_inbox_keep_working() {
-    let mut recording = Recording::open(RELEASE, "handles").await;
+test_each_release!(
+    after_first:
+    handles_friends_and_the_inbox_keep_working,
+    a_bucket_is_served_by_its_node_and_by_an_empty_one,
+);
+
+async fn handles_friends_and_the_inbox_keep_working(release: &str) {
+    let mut recording = Recording::open(release, "handles").await;
     let (dir, renew) = (PathBuf::from(recording.unpacked("host")), renew_inbox(&mut recording));
     for (path, bytes) in folder::files(&dir) {
         if path.ends_with("inbox") {
@@ -31,11 +34,10 @@ async fn handles_friends_and_the_inbox_keep_working() {
     assert_tenants(&mut recording, &ana).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_bucket_is_served_by_its_node_and_by_an_empty_one() {
+async fn a_bucket_is_served_by_its_node_and_by_an_empty_one(release: &str) {
     for has_cache in [true, false] {
         let Some(minio) = Minio::start() else { return skip("minio is not installed") };
-        let mut recording = Recording::open(RELEASE, "bucket").await;
+        let mut recording = Recording::open(release, "bucket").await;
         let dir = PathBuf::from(recording.unpacked("host"));
         let file = dir.join("host-storage.json");
         let mut storage: Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();

@@ -8,6 +8,7 @@ use rhizome_api::DeviceKind;
 use serde_json::json;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 /// The absolute path of the release's binary. `cargo verify mixed` builds it and sets this.
 const VARIABLE: &str = "RHIZOME_RELEASE_PROGRAM";
@@ -35,7 +36,7 @@ async fn the_release_syncs_an_identity_and_a_space_with_this_build() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_release_syncs_a_folder_whose_versions_expire_only_after_its_update() {
+async fn the_release_syncs_a_folder_whose_versions_expire_once_all_pods_support_it() {
     let Some(release) = std::env::var_os(VARIABLE).map(PathBuf::from) else {
         return skip("run by `cargo verify mixed`");
     };
@@ -43,6 +44,7 @@ async fn the_release_syncs_a_folder_whose_versions_expire_only_after_its_update(
     let mut cloud = world.host("cloud").await;
     let mut laptop = Device::new(&world, world.node("laptop").await);
     let mut desk = Device::new(&world, world.node("desk").await);
+    let needs_update = !has_support_level_2(&release);
     (cloud.program, desk.program) = (Some(release.clone()), Some(release));
     tokio::join!(cloud.start(), laptop.start(), desk.start());
     laptop.create("Ana", DeviceKind::Laptop).await;
@@ -60,7 +62,9 @@ async fn the_release_syncs_a_folder_whose_versions_expire_only_after_its_update(
         let files = folder::files(&folder::store(&pod.dir).join("segments"));
         files.values().any(|bytes| folder::contains(bytes, b"survivors"))
     };
-    for (n, old) in [&mut cloud, &mut desk.node].into_iter().enumerate() {
+    laptop.is_copied_to("desk").await;
+    let outdated = if needs_update { vec![&mut cloud, &mut desk.node] } else { Vec::new() };
+    for (n, old) in outdated.into_iter().enumerate() {
         let refused = laptop.attempt(&["folder", "expire", FOLDER]).unwrap_err();
         assert!(refused["data"]["refused"].to_string().contains(&old.name), "{refused}");
         laptop.commit("notes/synced", json!({ "n": n })).await;
@@ -81,6 +85,11 @@ async fn the_release_syncs_a_folder_whose_versions_expire_only_after_its_update(
     desk.add(&[]);
     desk.files.until("the files arrive", |tree| *tree == laptop.files.tree()).await;
     assert_eq!(run_json(&desk, &["alarm", "list"])["alarms"], json!([]));
+}
+
+/// Whether a release reads write rules and expired files. Both came with `folder expire`.
+pub fn has_support_level_2(release: &Path) -> bool {
+    Command::new(release).args(["folder", "expire", "--help"]).output().unwrap().status.success()
 }
 
 async fn sync_and_upgrade(release: &Path, old: &[&str]) {

@@ -8,7 +8,10 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use tokio::net::{TcpSocket, UnixStream};
+use tokio::net::{TcpListener, TcpSocket, UnixStream};
+
+/// A recording's lock is the TCP port this far below its lowest port, as in the JavaScript tests.
+const LOCK_OFFSET: u64 = 100;
 
 /// The path of a file that was recorded from a release.
 pub fn released(release: &str, name: &str) -> PathBuf {
@@ -24,18 +27,22 @@ pub struct Recording {
     /// Reserves the host's TCP port, which its devices dial too.
     _web: Option<TcpSocket>,
     world: World,
+    /// The last field, so that it is released after the ports.
+    _lock: Option<TcpListener>,
 }
 
 impl Recording {
     /// Unpacks a recording and binds every port that its pods dial, so that they reach only each
-    /// other. Waits while another test uses the same recording.
+    /// other. Waits while another test uses the same ports.
     pub async fn open(release: &str, name: &str) -> Self {
         let (folder, world) = (released(release, name), World::new());
         let mut tar = Command::new("tar");
         tar.arg("-xmzf").arg(folder.join("folders.tar.gz")).current_dir(world.dir());
         assert!(tar.status().unwrap().success());
         let expected = std::fs::read(folder.join("expected.json")).unwrap();
-        let expected: Value = serde_json::from_slice(&expected).unwrap();
+        let mut expected: Value = serde_json::from_slice(&expected).unwrap();
+        relocate_schedules(world.dir(), &mut expected);
+        let lock = lock_ports(&expected["ports"]).await;
         let mut stopped = BTreeMap::new();
         for (name, port) in expected["ports"].as_object().into_iter().flatten() {
             let mut node =
@@ -50,7 +57,7 @@ impl Recording {
             Some(address) => Some(reserve(address.parse().unwrap()).await),
             None => None,
         };
-        Self { expected, folder, stopped, _web: web, world }
+        Self { expected, folder, stopped, _web: web, world, _lock: lock }
     }
 
     /// Starts the pod of a folder, which is empty unless it was recorded.
@@ -110,6 +117,29 @@ impl Recording {
 
 fn is_host(name: &str) -> bool {
     matches!(name, "host" | "cloud")
+}
+
+/// Moves the targets of the desk's pin and backup schedule below `dir`. Once they are due, all
+/// tests of the recording would otherwise write to the same folders.
+fn relocate_schedules(dir: &Path, expected: &mut Value) {
+    for (file, pointer) in
+        [("pins", "/desk/pins/0/address"), ("backups", "/desk/schedule/0/folder")]
+    {
+        let Some(Value::String(recorded)) = expected.pointer_mut(pointer) else { continue };
+        let moved = dir.join(format!("scheduled-{file}")).display().to_string();
+        let file = dir.join(format!("desk/{file}.json"));
+        let text = std::fs::read_to_string(&file).unwrap();
+        std::fs::write(file, text.replace(recorded.as_str(), &moved)).unwrap();
+        *recorded = moved;
+    }
+}
+
+/// Unlike a lock file, a port does not block tests in other network namespaces.
+async fn lock_ports(ports: &Value) -> Option<TcpListener> {
+    let lowest = ports.as_object()?.values().filter_map(Value::as_u64).min()?;
+    let address = format!("127.0.0.1:{}", lowest - LOCK_OFFSET);
+    let bind = || async { TcpListener::bind(&address).await.map_err(|error| error.to_string()) };
+    Some(until("no other test uses the recorded ports", 10 * PATIENCE, bind).await)
 }
 
 /// Binds without listening: connections are refused until the recorded host listens there.

@@ -23,6 +23,14 @@ pub async fn assert_views(node: &Node, expected: &Value, names: &[&str]) {
         println!("{}: {name}", node.name);
         match name {
             "space documents" => assert_documents(node, TRIP, expected[name].as_str().unwrap()),
+            "schemas" => {
+                // A later release may add revisions of the built-in schema.
+                let (mut found, recorded) = (view(node, name).await, &expected[name]);
+                let is_recorded = |row: &Value| recorded.as_array().unwrap().contains(row);
+                let all = found.as_array_mut().unwrap();
+                all.retain(|row| row[0] != "org.rhizome.pod" || is_recorded(row));
+                assert_contains(&found, recorded);
+            }
             _ => assert_contains(&view(node, name).await, &expected[name]),
         }
     }
@@ -81,13 +89,7 @@ async fn view(node: &Node, name: &str) -> Value {
         "attachments" => hashes(node, &["data", "files", "--to"]),
         "space attachments" => hashes(node, &[TRIP, &["data", "files", "--to"]].concat()),
         "site version 1" => hashes(node, &["site", "clone", "--at", "1", "blog"]),
-        "schemas" => {
-            // This built-in revision is newer than the recordings.
-            let mut schemas = list("schema.list", name).await;
-            let all = schemas.as_array_mut().unwrap();
-            all.retain(|one| one["app"] != "org.rhizome.pod" || one["revision"] != 2);
-            rows(&schemas, &["app", "id", "cid"])
-        }
+        "schemas" => rows(&list("schema.list", name).await, &["app", "id", "cid"]),
         "spaces" => {
             rows(&list("space.list", name).await, &["id", "name", "state", "role", "members"])
         }

@@ -1,6 +1,7 @@
 //! Write rules between pods, and across the switch with the latest release.
 
 use super::{admit, attempt, eventually, hears_from, person, reads, refused, run, trip, write};
+use crate::compat::mixed::has_support_level_2;
 use crate::support::{Node, World, add_peer, skip};
 use rhizome_api::DeviceKind;
 use rhizome_sdk::{Allow, App, Code, Rhizome, Rule, Rules};
@@ -27,6 +28,25 @@ fn fails(node: &Node, line: &str, id: &str) {
     assert_eq!(error["id"], id, "{line}: {error}");
 }
 
+/// Ana sets the rules while Ben is offline. His forgery is rejected, and his own post accepted.
+async fn set_rules_while_offline(world: &World, ana: &Node, ben: &mut Node, cloud: &mut Node) {
+    fails(ben, &set_command(world), "RZ-0102");
+    hears_from(ana, ben).await;
+    ben.stop().await;
+    run(ana, &set_command(world));
+    run(ana, &post(ana, "a"));
+
+    // Ben has not received the rules, so his pod accepts the write.
+    cloud.stop().await;
+    ben.start().await;
+    run(ben, "data set posts/a text=forged --space Trip");
+    ben.stop().await;
+    cloud.start().await;
+    ben.start().await;
+    reject_forgery(ana, ben).await;
+    run(ben, &post(ben, "b"));
+}
+
 /// Waits until both pods have the same state, in which the write to `posts/a` was rejected.
 async fn reject_forgery(ana: &Node, ben: &Node) {
     for node in [ana, ben] {
@@ -44,21 +64,7 @@ async fn rules_bind_an_offline_writer_and_outlast_a_rescue() {
     let world = World::new();
     let (ana, mut ben, mut cloud) = trip(&world).await;
     admit(&ana, &ben);
-    fails(&ben, &set_command(&world), "RZ-0102");
-    hears_from(&ana, &ben).await;
-    ben.stop().await;
-    run(&ana, &set_command(&world));
-    run(&ana, &post(&ana, "a"));
-
-    // Ben has not received the rules, so his pod accepts the write.
-    cloud.stop().await;
-    ben.start().await;
-    run(&ben, "data set posts/a text=forged --space Trip");
-    ben.stop().await;
-    cloud.start().await;
-    ben.start().await;
-    reject_forgery(&ana, &ben).await;
-    run(&ben, &post(&ben, "b"));
+    set_rules_while_offline(&world, &ana, &mut ben, &mut cloud).await;
 
     let words = world.dir().join("words");
     std::fs::write(&words, run(&ben, "recovery kit")["words"].as_str().unwrap()).unwrap();
@@ -90,18 +96,28 @@ async fn an_embedded_pod_sets_and_enforces_rules() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_release_syncs_a_space_up_to_its_write_rules_and_the_rest_after_its_update() {
+async fn the_release_syncs_a_space_with_write_rules_once_it_supports_them() {
     let Some(release) = std::env::var_os("RHIZOME_RELEASE_PROGRAM").map(PathBuf::from) else {
         return skip("run by `cargo verify mixed`");
     };
     let world = World::new();
     let (mut cloud, mut ben) = (world.host("cloud").await, world.node("Ben").await);
+    let supports_rules = has_support_level_2(&release);
     (cloud.program, ben.program) = (Some(release.clone()), Some(release));
     let (ana, (), ()) = tokio::join!(person(&world, "Ana"), cloud.start(), ben.start());
     ben.create("Ben", DeviceKind::Laptop).await;
     add_peer(&ana, &cloud).await;
     run(&ana, "space create Trip");
     admit(&ana, &ben);
+    if supports_rules {
+        set_rules_while_offline(&world, &ana, &mut ben, &mut cloud).await;
+        fails(&ben, "data update posts/a text=mine --space Trip", "RZ-0504");
+        update(&mut cloud).await;
+        update(&mut ben).await;
+        write(&ana, "after", "seen");
+        reads(&ben, "after", "seen").await;
+        return reject_forgery(&ana, &ben).await;
+    }
     let forced = format!("{} --force", set_command(&world));
     refused(&ana, &forced, 11, "update the cloud peer");
 
