@@ -24,7 +24,7 @@ for (const release of releasesSince('250cd8e3')) {
     await home.start();
     await untilOk('the pod has synced', () => home.run('social', 'sync'));
     assert.deepEqual(await readStored(recording, home), stored);
-    assertContains(await readHosted(token), hosted);
+    assertContains(await readHosted(token), corrected(hosted));
     await assertPosts(recording, home, host, followers);
   });
 
@@ -47,10 +47,16 @@ for (const release of releasesSince('250cd8e3')) {
   });
 }
 
+/** For an unlabelled mention of the account, 250cd8e3 reported no user name, and the actor id as its page. */
+function corrected(hosted) {
+  const { id, username, url } = hosted.account;
+  return JSON.parse(JSON.stringify(hosted), (_, it) => (it?.id === id && it.username === '' ? { ...it, username, url } : it));
+}
+
 async function assertHost(recording) {
   postponeSnapshot(recording);
   const host = await startHost(recording);
-  assertContains(await readHosted(recording.expected.token), recording.expected.hosted);
+  assertContains(await readHosted(recording.expected.token), corrected(recording.expected.hosted));
   return host;
 }
 

@@ -45,10 +45,16 @@ pub async fn assert_host(recording: &Recording, host: &Node) {
     assert_eq!(quotas(&run_json(host, &["admin", "tenant", "list"])), quotas(expected));
     // The other invitations are used, and a host forgets those after they expire.
     let unused = |list: &Value| {
-        list.as_array().unwrap().iter().find(|one| one["label"] == "Unused").unwrap().clone()
+        list["invitations"].as_array().unwrap().iter().find(|one| one["label"] == "Unused").cloned()
     };
-    let listed = call(host, "admin.invite.list", json!({})).await;
-    assert_contains(&unused(&listed["invitations"]), &unused(&expected["invitations"]));
+    // The recorded invitation lasts ten years. After that, only revoking it still returns it.
+    let listed = unused(&call(host, "admin.invite.list", json!({})).await);
+    let revoked = call(host, "admin.invite.revoke", json!({ "invitation": "Unused" })).await;
+    assert_contains(&revoked, &unused(expected).unwrap());
+    let [created_ms, expires_ms] =
+        ["created_ms", "expires_ms"].map(|key| revoked[key].as_u64().unwrap());
+    assert_eq!(expires_ms - created_ms, 3650 * 24 * 60 * 60 * 1000);
+    assert_eq!(listed, (expires_ms > rhizome_pod::now_ms()).then_some(revoked));
 }
 
 /// Waits until the recorded host serves `page` as the site's index.
