@@ -139,8 +139,7 @@ impl Replica {
     }
 
     fn connected_host(&self) -> Option<DeviceId> {
-        let peers = self.engine.replica().status().peers;
-        self.hosts().into_iter().find(|id| peers.iter().any(|it| it.device == *id && it.greeted))
+        self.hosts().into_iter().find(|id| self.engine.replica().is_peer_ready(id))
     }
 
     /// The encoded genesis and control records.

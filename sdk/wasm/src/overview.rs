@@ -16,7 +16,7 @@ impl Replica {
         let (status, relayed) = (replica.status(), replica.relayed());
         let live = replica.control().state().devices().filter(|(_, device)| device.is_live());
         let devices = live.map(|(id, device)| {
-            let is_direct = status.peers.iter().any(|peer| peer.device == id && peer.greeted);
+            let is_direct = replica.is_peer_ready(&id);
             json!({
                 "id": id.to_string(),
                 "name": device_name(replica, &id),

@@ -1,6 +1,7 @@
 //! A replica on a disk in memory, asked as JavaScript asks it.
 
 mod compaction;
+mod connecting;
 mod dry_run;
 mod forged_edit;
 mod futures;

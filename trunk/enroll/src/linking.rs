@@ -503,7 +503,7 @@ fn fitting(records: &[ByteBuf]) -> usize {
 async fn news_of(identity: &Identity, admitted: Option<DeviceId>) -> AdmitterInput {
     let Some(device) = admitted else { return std::future::pending().await };
     let is_live = move |replica: &Replica| replica.control().state().is_live(&device);
-    let is_here = move |replica: &Replica| is_greeted_by(replica, device);
+    let is_here = move |replica: &Replica| replica.is_peer_ready(&device);
     let heard = identity.handle.until(move |replica| is_here(replica) || !is_live(replica)).await;
     match (heard, identity.handle.look(move |replica, _| is_live(replica)).await) {
         (Ok(()), Ok(true)) => AdmitterInput::Heard,
@@ -511,11 +511,6 @@ async fn news_of(identity: &Identity, admitted: Option<DeviceId>) -> AdmitterInp
         // The identity is closing; linking goes on when it is opened again.
         _ => std::future::pending().await,
     }
-}
-
-/// Whether a device is connected, and has said hello.
-fn is_greeted_by(replica: &Replica, device: DeviceId) -> bool {
-    replica.status().peers.iter().any(|peer| peer.device == device && peer.greeted)
 }
 
 /// Resolves at a deadline, or never.

@@ -15,6 +15,7 @@ use rhizome_identity::DeviceId;
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::identity::pins;
 use rhizome_node::peers::addresses::tell_all;
+use rhizome_node::timing::Timing;
 use rhizome_node::{Identity, Node};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -22,11 +23,9 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::block_in_place;
 
-/// A step fails after this long without progress.
-const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// More traffic than keep-alives cause within [`STALL_TIMEOUT`].
+/// More traffic than keep-alives cause within [`Timing::stall`].
 const PROGRESS_BYTES: u64 = 128 << 10;
 
 /// A dial that was already in progress can displace the bridge's connection.
@@ -104,13 +103,13 @@ impl Transfer<'_> {
         });
         let base = base.await?;
         let (mut progressed, mut last) = (Instant::now(), None);
-        while progressed.elapsed() < STALL_TIMEOUT {
+        while progressed.elapsed() < Timing::get().stall {
             let mut facts = Facts::of(self.identity).await?;
             block_in_place(|| facts.count_attachments(self.identity.handle.index()))?;
             if self.identity.full_hosts().get(&self.new) == Some(&true) {
                 return Err(full());
             }
-            let peer = facts.status.peers.iter().find(|it| it.device == self.new && it.greeted);
+            let peer = facts.status.ready_peer(&self.new);
             if let Some((peer, link)) = peer.zip(self.identity.link(&self.new)) {
                 let held = pins::acknowledged(self.identity.handle.index(), &self.new)?;
                 let left = end.saturating_sub(peer.order_at)
@@ -141,22 +140,16 @@ impl Transfer<'_> {
 ///
 /// Fails if one stays unreachable.
 pub async fn connected(identity: &Identity, hosts: &[DeviceId]) -> Result<(), ApiError> {
-    let started = Instant::now();
-    identity.wake.notify_one();
-    loop {
-        let facts = Facts::of(identity).await?;
-        let syncs = |host: &DeviceId| {
-            facts.is_connected(host)
-                && facts.status.peers.iter().any(|peer| peer.device == *host && peer.greeted)
-        };
-        let Some(host) = hosts.iter().find(|host| !syncs(host)) else { return Ok(()) };
-        if started.elapsed() > STALL_TIMEOUT / 2 {
+    let deadline = Instant::now() + Timing::get().stall / 2;
+    for host in hosts {
+        if identity.connections().ready(*host, deadline).await.is_err() {
+            let facts = Facts::of(identity).await?;
             let why = facts.missed(host).map_or("no response", |missed| &missed.why);
             let message = format!("cannot reach {}: {why}", facts.name(host));
             return Err(ApiError::new(Problem::PEER_UNREACHABLE, message));
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
     }
+    Ok(())
 }
 
 fn full() -> ApiError {

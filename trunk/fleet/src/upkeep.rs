@@ -81,7 +81,7 @@ impl Fleet {
             return slot.close_if_stopped(node);
         }
         mount.save_notes(&slot.home, Some(&tenant))?;
-        let is_connected = !tenant.links().is_empty();
+        let is_connected = !tenant.connections().is_empty();
         self.report_usage(&slot.home, mount, is_connected.then(clock::now_ms))
     }
 

@@ -20,13 +20,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use std::time::Duration;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 pub(crate) const STREAM: u8 = 26;
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 /// A command may have just started the pod, which is still dialling.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-const CONNECT_POLL: Duration = Duration::from_millis(100);
 
 /// Serializes commands: a second stream would cancel the first on the host.
 #[derive(Default)]
@@ -124,14 +123,10 @@ async fn link_to_peer(
         return Err(ApiError::new(Problem::USAGE, "several cloud peers match").hint(if_several));
     }
     let deadline = Instant::now() + CONNECT_TIMEOUT;
-    while Instant::now() < deadline {
-        match identity.link(&host.id) {
-            Some(link) => return Ok(link),
-            None => sleep(CONNECT_POLL).await,
-        }
-    }
-    let message = format!("cloud peer {} is not connected", host.name);
-    Err(ApiError::new(Problem::PEER_UNREACHABLE, message).hint("rhizome status"))
+    identity.connections().link(host.id, deadline.into()).await.map_err(|reason| {
+        let message = format!("cloud peer {} is {reason}", host.name);
+        ApiError::new(Problem::PEER_UNREACHABLE, message).hint("rhizome status")
+    })
 }
 
 /// Answers one command on the host.

@@ -24,7 +24,7 @@ pub async fn keep(node: Node) {
 async fn close_unused(node: &Node) {
     for identity in node.identities().into_iter().filter(|one| one.hosted) {
         let id = identity.id();
-        let is_linked = !identity.links().is_empty();
+        let is_linked = !identity.connections().is_empty();
         if !is_linked && node.options().metrics.is_some() {
             crate::checkpoint_age::observe(&identity).await;
         }

@@ -74,7 +74,7 @@ fn is_own(home: &IdentityHome) -> bool {
 fn describe(node: &Node, home: &IdentityHome) -> Tenant {
     let meta = home.meta().unwrap_or_default();
     let (tenancy, id) = (meta.tenancy.unwrap_or_default(), home.folder_name());
-    let connected = node.open_in(home).map_or(0, |open| open.links().len() as u32);
+    let connected = node.open_in(home).map_or(0, |open| open.connections().count() as u32);
     let heard_ms = meta.heard_ms.values().max().copied();
     Tenant {
         id,

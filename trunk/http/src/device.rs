@@ -34,6 +34,7 @@ use rhizome_node::peers::connection::{Connection, SocketConnection};
 use rhizome_node::peers::handshakes::Handshakes;
 use rhizome_node::peers::session::{self, FRAMES_AT_ONCE, OUTBOX_MAX};
 use rhizome_node::peers::{addresses, last_seen, presence};
+use rhizome_node::timing::Timing;
 use rhizome_replica::Message;
 use rhizome_signup::ACCOUNT_PREFIX;
 use rhizome_signup::relay::RELAY_STREAM;
@@ -204,6 +205,7 @@ async fn serve(
     let reason = match identity.handle.peer_up(device, connection, outbox, backlog.clone()).await {
         Ok(()) => {
             node.tasks().spawn(last_seen::note_come(Arc::clone(identity), device));
+            Timing::get().delay_hello(line.asked_to_close()).await;
             carry(node, identity, (device, connection), &line, wire, (queue, backlog)).await
         }
         Err(_) => None,

@@ -104,7 +104,7 @@ async fn look_up(node: &Node) -> String {
     let mut lag = Vec::new();
     for identity in own {
         let Ok(facts) = Facts::of(identity).await else { continue };
-        for peer in facts.status.peers.iter().filter(|peer| peer.greeted) {
+        for peer in facts.status.ready_peers() {
             lag.push((format!("{{device=\"{}\"}}", peer.device), peer.lacking as f64));
         }
         let waiting = facts.status.control_waiting;

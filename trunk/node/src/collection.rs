@@ -24,7 +24,6 @@ use crate::api_error;
 use crate::identity::Identity;
 use crate::identity::actor::PruneOutcome;
 use crate::identity::packs::{self, Reclaimer};
-use crate::peers::session;
 use crate::quota::Quota;
 use crate::snapshot::retention::segment_bytes;
 use crate::snapshot::scheduled_prune::ScheduledPrune;
@@ -32,7 +31,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_engine::{Rescuer, Sweep};
 use rhizome_home::json_file::JsonFile;
 use rhizome_home::{IdentityHome, clock};
-use rhizome_replica::{Access, CloseReason, Command, ReleaseStatus, Replica, ReplicaError};
+use rhizome_replica::{Access, Command, ReleaseStatus, Replica, ReplicaError};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use timers::Timers;
@@ -172,10 +171,7 @@ async fn update_quota(identity: &Identity) -> Result<(), ApiError> {
     };
     reconnects |= quota.set_overdraft(awaited.map_err(|error| api_error::replica(&error))?);
     if reconnects {
-        let links: Vec<_> = identity.links().iter().map(|(id, link)| (*id, link.0)).collect();
-        for (device, connection) in links {
-            session::close(identity, &device, connection, CloseReason::Anew);
-        }
+        identity.connections().restart_all();
     }
     Ok(())
 }

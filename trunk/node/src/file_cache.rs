@@ -254,8 +254,8 @@ impl LossWatch {
         let look = identity.handle.look(move |replica, _| {
             let (state, status) = (replica.control().state(), replica.status());
             let hosts = || state.devices().filter(|(_, it)| it.is_live() && !it.holds_keys());
-            let is_greeted = |host| status.peers.iter().any(|it| it.device == host && it.greeted);
-            let is_informed = hosts().next().is_none() || hosts().any(|(id, _)| is_greeted(id));
+            let is_informed =
+                hosts().next().is_none() || hosts().any(|(id, _)| replica.is_peer_ready(&id));
             let removed = state.devices().filter(|(_, it)| !it.is_live()).count();
             let counts = (removed, status.generation, usage.lost_sets);
             (is_informed && replica.blocks_awaited() == 0).then_some(counts)

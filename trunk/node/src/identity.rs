@@ -105,7 +105,6 @@ pub struct Identity {
     pub is_replaced: AtomicBool,
     /// Wakes whoever dials.
     pub wake: Notify,
-    pub(crate) new_connections: crate::peers::greeting::NewConnections,
     /// The newest alarms that accuse nobody: what proves a lie is kept in the folder.
     pub alarms: Mutex<Vec<Alarm>>,
     /// When everything was last read and repaired; locked while that goes on.
@@ -172,7 +171,7 @@ impl Identity {
         self.links().values().filter_map(|(_, line)| line.link().cloned()).collect()
     }
 
-    /// Locks the table of connections.
+    /// Locks the table of connections. Prefer [`Self::connections`], which knows which are ready.
     pub fn links(&self) -> std::sync::MutexGuard<'_, BTreeMap<DeviceId, (u64, Connection)>> {
         self.links.lock().unwrap_or_else(PoisonError::into_inner)
     }

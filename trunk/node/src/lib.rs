@@ -40,6 +40,7 @@ pub mod storage;
 mod tasks;
 #[cfg(test)]
 mod test_pod;
+pub mod timing;
 
 pub use caller::Caller;
 pub use features::{Features, IdentityHook, PeerStream, Protocol};

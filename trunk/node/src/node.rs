@@ -34,6 +34,7 @@ use crate::identity::Identity;
 use crate::identity::shared_index::SharedIndex;
 use crate::local_port::LocalPort;
 use crate::peers;
+use crate::timing::Timing;
 use addresses::leads_somewhere;
 use key_ring::{Known, Ring};
 use program::Program;
@@ -126,6 +127,7 @@ impl Node {
         if let Some(address) = options.advertise.iter().find(|one| !leads_somewhere(one)) {
             return Err(PodError::Advertise { address: address.clone() });
         }
+        let handshake_timeout = Timing::checked()?.dial;
         let home = Home::open(&options.dir)?;
         let transport = home.transport_key(clock::random())?;
         let ring = Arc::new(Ring::default());
@@ -140,7 +142,7 @@ impl Node {
         let local = if options.lan { Ipv4Addr::UNSPECIFIED } else { Ipv4Addr::LOCALHOST };
         let listen = options.listen.unwrap_or_else(|| SocketAddr::from((local, 0)));
         let reset_secret = Some(*transport.secret());
-        let config = NetConfig { listen, reset_secret, ..NetConfig::default() };
+        let config = NetConfig { listen, reset_secret, handshake_timeout, ..NetConfig::default() };
         let endpoint = bind(&home, config, Arc::clone(&ring) as Arc<dyn KeyRing>).await?;
         let (stop, _) = watch::channel(false);
         let files = || Arc::new(FileRecords::open(&options.dir)) as Arc<dyn Records>;

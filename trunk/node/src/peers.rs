@@ -14,7 +14,7 @@
 //! - `former_hosts`: asking a removed one for its successor
 //! - `connection`: a connection, over QUIC or a WebSocket
 //! - `session`: reading and writing its frames
-//! - `greeting`: waiting for the hello of a new connection
+//! - `connections`: which peers are ready, and waiting for them
 //! - `run_verifier`: verifying large runs before they reach the actor
 //! - `download_timer`: timing out the source of a download
 //! - `side_streams`: those that travel on streams of their own
@@ -26,13 +26,13 @@
 
 pub mod addresses;
 pub mod connection;
+pub mod connections;
 pub mod conversation;
 pub mod dial;
 pub mod dialer;
 mod download_timer;
 mod feature_streams;
 mod former_hosts;
-pub mod greeting;
 pub mod handshakes;
 pub mod hosts;
 pub mod identity_name;

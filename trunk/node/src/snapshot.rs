@@ -27,7 +27,8 @@ use crate::identity::device;
 use crate::identity::facts::Facts;
 use crate::identity::handle::AskError;
 use crate::identity::pins::{blocks_of, manifest_bytes};
-use crate::peers::greeting::until_greeted;
+use crate::peers::connections::ReadyPeer;
+use crate::timing::Timing;
 use rhizome_api::snapshot::{
     Audit, CreateAnswer, ListAnswer, Snapshot, VerifyAnswer, VerifyRequest,
 };
@@ -42,11 +43,12 @@ use rhizome_home::blocking::block_in_place;
 use rhizome_home::clock;
 use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, Index, Overlay};
+use rhizome_net::Link;
 use rhizome_replica::{
     Command, Feature, KnownSets, LogStatus, Manifest, PinPurpose, Replica, block_bytes, known_sets,
 };
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// How long a checkpoint waits for connected devices to say that they come to the same documents.
 const SEAL_WAIT: Duration = Duration::from_secs(2);
@@ -145,7 +147,7 @@ fn attached_bytes(identity: &Identity) -> Result<u64, ApiError> {
 /// it. Returns who did not.
 async fn await_seals(identity: &Identity, seen: ChainPosition) -> Result<Vec<String>, ApiError> {
     identity.handle.until(move |replica| !replica.is_sealing(&seen)).await?;
-    let connected: BTreeSet<DeviceId> = identity.links().keys().copied().collect();
+    let connected: BTreeSet<DeviceId> = identity.connections().devices();
     let agreed = identity.handle.until(move |replica| {
         replica.sealed_at(&seen).is_some() && replica.silent_at(&seen).is_disjoint(&connected)
     });
@@ -342,33 +344,54 @@ pub async fn is_outlived(identity: &Identity, manifest: &Manifest) -> Result<boo
 }
 
 /// Asks the connected holders of a checkpoint for some of its blocks, each time for others.
+/// An unreachable holder has no result.
 async fn audit(
     identity: &Identity,
     all: &[Cid],
     holders: &[String],
 ) -> Result<Vec<Audit>, ApiError> {
-    let connected: Vec<DeviceId> = identity.links().keys().copied().collect();
-    until_greeted(identity).await?;
-    let mut audits = Vec::new();
-    for device in connected {
-        let holder = device::describe(identity, device).await.name;
-        if !holders.contains(&holder) || all.is_empty() {
-            continue;
+    let (connections, mut devices, mut names) = (identity.connections(), Vec::new(), Vec::new());
+    for device in connections.expected() {
+        let name = device::describe(identity, device).await.name;
+        if holders.contains(&name) && !all.is_empty() {
+            devices.push(device);
+            names.push(name);
         }
+    }
+    let (asked, deadline) = (AUDITED_MAX.min(all.len()), Instant::now() + Timing::get().hello);
+    let request = |peer| {
         let from = usize::from_le_bytes(clock::random()) % all.len();
-        let blocks = all.iter().cycle().skip(from);
-        let blocks: Vec<Cid> = blocks.take(AUDITED_MAX.min(all.len())).copied().collect();
-        let asked = blocks.len() as u64;
-        let too_late = async {
-            identity.inflow.silent_for(AUDIT_WAIT).await;
-            let trip = identity.link(&device).map(|link| link.rtt()).unwrap_or_default();
-            identity.inflow.silent_for(AUDIT_TRIPS * trip).await;
-        };
-        let had = identity.handle.audit(device, blocks, too_late).await;
-        let had = had? as u64;
-        audits.push(Audit { holder, asked, had });
+        count_held(identity, peer, all.iter().cycle().skip(from).take(asked).copied().collect())
+    };
+    let responses = connections.ask_each(&devices, deadline, request).await;
+    let mut audits = Vec::new();
+    for (holder, response) in names.into_iter().zip(responses) {
+        match response {
+            Ok(had) => audits.push(Audit { holder, asked: asked as u64, had: had? as u64 }),
+            Err(reason) => tracing::debug!(%reason, "cannot audit a holder"),
+        }
     }
     Ok(audits)
+}
+
+/// How many of `blocks` a peer returns. It sends no response for a block that it lacks, so a short
+/// count is checked with a second request. Returns `None` if no packet arrives during that one.
+async fn count_held(
+    identity: &Identity,
+    peer: ReadyPeer,
+    blocks: Vec<Cid>,
+) -> Option<Result<usize, AskError>> {
+    let too_late = || async {
+        identity.inflow.silent_for(AUDIT_WAIT).await;
+        let trip = peer.link().map(Link::rtt).unwrap_or_default();
+        identity.inflow.silent_for(AUDIT_TRIPS * trip).await;
+    };
+    let had = identity.handle.audit(peer.device(), blocks.clone(), too_late()).await;
+    let is_short = had.as_ref().is_ok_and(|had| *had < blocks.len());
+    let Some(link) = peer.link().filter(|_| is_short) else { return Some(had) };
+    let received_bytes = link.received_bytes();
+    let had = identity.handle.audit(peer.device(), blocks, too_late()).await;
+    (link.received_bytes() > received_bytes).then_some(had)
 }
 
 async fn read_all(identity: &Identity, root: Root) -> Result<Vec<(Vec<u8>, Vec<u8>)>, ApiError> {

@@ -3,11 +3,12 @@
 //! An owner's device votes while the host is full, but members know only the host's address.
 //! Without forwarding, they could not leave, enroll a device or cut off a lost one.
 
-use crate::membership::{SYNC_TIMEOUT, soon};
+use crate::membership::soon;
 use crate::responder::record;
 use rhizome_channel::SPACE_STREAM;
 use rhizome_identity::SpaceRequest;
 use rhizome_net::Link;
+use rhizome_node::timing::Timing;
 use rhizome_node::{Identity, PeerStream};
 use rhizome_replica::Replica;
 use rhizome_space::{Request, Response};
@@ -22,7 +23,9 @@ pub(crate) async fn forward(space: &Identity, request: Box<SpaceRequest>) -> Opt
     let link = space.link(&voter.await.ok()??)?;
     let frame = Request::Submit { request: request.clone(), from: 0 }.to_bytes();
     for _ in 0..ATTEMPTS {
-        if let Some(response) = timeout(2 * SYNC_TIMEOUT, call(&link, &frame)).await.ok()? {
+        if let Some(response) =
+            timeout(2 * Timing::get().lost_voter, call(&link, &frame)).await.ok()?
+        {
             // The member verifies the result in this host's control log.
             let has_arrived = move |it: &Replica| {
                 it.control().state().space().is_some_and(|space| space.has_applied(&request))
@@ -42,7 +45,7 @@ pub(crate) async fn serve(stream: PeerStream) {
     });
     if space.is_space()
         && matches!(is_from_host.await, Ok(true))
-        && let Ok(Ok(Some(frame))) = timeout(SYNC_TIMEOUT, receiver.receive()).await
+        && let Ok(Ok(Some(frame))) = timeout(Timing::get().lost_voter, receiver.receive()).await
         && let Ok(Request::Submit { request, .. }) = Request::from_bytes(&frame)
         && let Ok(response) = record(&space, request).await
         && sender.send(&response.to_bytes()).await.is_ok()

@@ -1,6 +1,6 @@
 //! A snapshot of a space's voter and hosts, which status and the recovery commands both act on.
 
-use crate::membership::{Membership, SYNC_TIMEOUT};
+use crate::membership::Membership;
 use rhizome_api::ApiError;
 use rhizome_channel::is_websocket;
 use rhizome_handlers::space::SyncWait;
@@ -10,6 +10,7 @@ use rhizome_node::Identity;
 use rhizome_node::identity::diagnosis::is_forked;
 use rhizome_node::identity::facts::{Facts, Member};
 use rhizome_node::peers::session::part_from_silent;
+use rhizome_node::timing::Timing;
 use rhizome_replica::Replica;
 use std::sync::Arc;
 use std::time::Duration;
@@ -75,7 +76,7 @@ impl Health {
     pub(crate) fn is_overdue(&self) -> bool {
         let since_ms = self.space.unplaced_since_ms.unwrap_or(0).max(self.space.opened_ms);
         self.is_waiting()
-            && Duration::from_millis(clock::now_ms().abs_diff(since_ms)) > SYNC_TIMEOUT
+            && Duration::from_millis(clock::now_ms().abs_diff(since_ms)) > Timing::get().lost_voter
     }
 
     /// The hosts that are members of the space.

@@ -133,7 +133,7 @@ impl Membership {
             if space.full_hosts().get(&host) == Some(&true) {
                 return Err(ApiError::new(Problem::QUOTA, QUOTA_USED_UP).hint(RAISE_QUOTA));
             }
-            let peer = facts.status.peers.iter().find(|peer| peer.device == host && peer.greeted);
+            let peer = facts.status.ready_peer(&host);
             // A sole voter acknowledges events, but not the order.
             let is_voter = facts.deciding == [host];
             if peer.is_some_and(|peer| peer.order_at >= end || is_voter && peer.lacking == 0)

@@ -4,16 +4,13 @@ use crate::platform::{into_identity, platform};
 use rhizome_api::{ApiError, Problem};
 use rhizome_handlers::space::{self, Slot};
 use rhizome_identity::IdentityId;
+use rhizome_node::timing::Timing;
 use rhizome_node::{Identity, Node};
 use rhizome_replica::Replica;
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
-use std::time::Duration;
 use tokio::time::timeout;
-
-/// How long a request waits for other devices before it continues without them.
-pub(crate) const SYNC_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The open replica of a space. Locked while the folder is opened, replaced or deleted.
 type Folder = Mutex<Weak<Identity>>;
@@ -77,12 +74,12 @@ impl Membership {
     }
 }
 
-/// Waits up to [`SYNC_TIMEOUT`] for a condition, and returns whether it holds.
+/// Waits up to [`Timing::lost_voter`] for a condition, and returns whether it holds.
 pub(crate) async fn soon(
     space: &Identity,
     done: impl Fn(&Replica) -> bool + Send + 'static,
 ) -> bool {
-    matches!(timeout(SYNC_TIMEOUT, space.handle.until(done)).await, Ok(Ok(())))
+    matches!(timeout(Timing::get().lost_voter, space.handle.until(done)).await, Ok(Ok(())))
 }
 
 /// Waits until the voter has confirmed all control records, the last of which is `change`.

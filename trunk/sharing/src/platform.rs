@@ -2,7 +2,7 @@
 
 use crate::binding::{self, TransferLock};
 use crate::client::Connection;
-use crate::membership::{Membership, SYNC_TIMEOUT, Slots};
+use crate::membership::{Membership, Slots};
 use crate::{departed, folder, health, inbox, keyring};
 use rhizome_api::binding::Binding;
 use rhizome_api::status::Finding;
@@ -14,6 +14,7 @@ use rhizome_home::addresses_of;
 use rhizome_home::blocking::block_in_place;
 use rhizome_identity::{ControlLog, DeviceId, DeviceKeys, Genesis, IdentityId, SigningKeys};
 use rhizome_node::file_cache::Lease;
+use rhizome_node::timing::Timing;
 use rhizome_node::{Identity, Node};
 use rhizome_replica::PinSet;
 use rhizome_space::keyring::Entry;
@@ -59,7 +60,11 @@ impl Pod {
 
 impl SpacePlatform for Pod {
     fn profile(&self) -> Profile {
-        Profile { sync_timeout: SYNC_TIMEOUT, accepts_connections: true, is_page: false }
+        Profile {
+            sync_timeout: Timing::get().lost_voter,
+            accepts_connections: true,
+            is_page: false,
+        }
     }
 
     fn identity(&self) -> Arc<dyn Platform> {
@@ -205,7 +210,7 @@ impl SpacePlatform for Pod {
     }
 
     fn connected(&self, replica: &dyn Platform) -> Vec<DeviceId> {
-        as_identity(replica).links().keys().copied().collect()
+        as_identity(replica).connections().devices().into_iter().collect()
     }
 
     fn sponsor<'a>(

@@ -104,7 +104,26 @@ pub struct Status {
     pub latest_ms: u64,
 }
 
+impl Status {
+    /// The peers that have sent their hello. Nothing is known about the data of the others.
+    pub fn ready_peers(&self) -> impl Iterator<Item = &PeerStatus> {
+        self.peers.iter().filter(|peer| peer.greeted)
+    }
+
+    /// The status of a device, if it is connected and has sent its hello.
+    #[must_use]
+    pub fn ready_peer(&self, device: &DeviceId) -> Option<&PeerStatus> {
+        self.ready_peers().find(|peer| peer.device == *device)
+    }
+}
+
 impl Replica {
+    /// Whether a device is connected and has sent its hello, so that it can be sent requests.
+    #[must_use]
+    pub fn is_peer_ready(&self, device: &DeviceId) -> bool {
+        self.peers.get(device).is_some_and(|peer| peer.greeted)
+    }
+
     /// The current status of this replica and its peers.
     #[must_use]
     pub fn status(&self) -> Status {

@@ -1,6 +1,7 @@
 //! Reads an attachment's chunks from the journal, or fetches them into a bounded cache.
 
 use super::invalid;
+use crate::links::LinkId;
 use crate::replica::Replica;
 use data_encoding::BASE64;
 use rhizome_api::{ApiError, Problem};
@@ -101,18 +102,32 @@ impl Replica {
         Ok(is_pending)
     }
 
+    /// The connections whose hello was applied.
+    pub(crate) fn ready_links(&self) -> Vec<LinkId> {
+        let mut peers = self.links.peers();
+        peers.retain(|peer| self.engine.replica().is_peer_ready(peer));
+        peers.iter().filter_map(|peer| self.links.to(peer)).collect()
+    }
+
+    /// Whether all of these blocks are available.
+    pub(crate) fn has_blocks(&self, cids: &[Cid]) -> bool {
+        cids.iter().all(|cid| matches!(self.available_block(cid), Ok(Some(_))))
+    }
+
     fn request_block(&mut self, cid: Cid, resend: bool) -> Json {
-        let mut peers = self.engine.replica().status().peers;
-        peers.retain(|peer| peer.greeted);
+        let (replica, mut peers) = (self.engine.replica(), self.links.peers());
+        // A member without a hello cannot be asked yet, but may have the block.
+        let expected = peers.iter().filter(|peer| replica.control().state().is_live(peer)).count();
+        peers.retain(|peer| replica.is_peer_ready(peer));
         let Downloads { wanted, activity, .. } = &mut self.transfers.downloads;
         if !peers.is_empty() && (resend || !wanted.contains(&cid)) {
             wanted.retain(|other| *other != cid);
             wanted.push(cid);
             wanted.drain(..wanted.len().saturating_sub(WANTED_MAX));
             for peer in &peers {
-                self.links.say(&peer.device, &Message::WantBlocks { cids: vec![cid] });
+                self.links.say(peer, &Message::WantBlocks { cids: vec![cid] });
             }
         }
-        json!({ "peers": peers.len(), "activity": activity })
+        json!({ "peers": expected, "activity": activity })
     }
 }

@@ -33,6 +33,9 @@ const SYNC_TIMEOUT: Duration = Duration::from_secs(15);
 
 const FETCH_INTERVAL: Duration = Duration::from_millis(50);
 
+/// For how many intervals a fetch waits for a connection that is being dialled.
+const DIAL_INTERVALS: u32 = 40;
+
 /// The spaces of one identity.
 pub(crate) struct BrowserSpaces {
     identity: Arc<Browser>,
@@ -242,11 +245,21 @@ impl SpacePlatform for BrowserSpaces {
 
     fn fetch<'a>(&'a self, replica: &'a dyn Platform, cids: &'a [Cid]) -> Pending<'a, ()> {
         Box::pin(async move {
-            let (browser, mut is_first) = (as_browser(replica), true);
-            while browser.with(|it, _| it.request_blocks(cids, std::mem::take(&mut is_first)))?? {
-                replica.sleep(FETCH_INTERVAL).await;
+            let (browser, mut asked, mut waits) =
+                (as_browser(replica), Vec::new(), 0..DIAL_INTERVALS);
+            loop {
+                let ready = browser.with(|it, _| it.ready_links())?;
+                let has_new_peer = ready.iter().any(|link| !asked.contains(link));
+                asked = ready;
+                if browser.with(|it, _| it.request_blocks(cids, has_new_peer))?? {
+                    replica.sleep(FETCH_INTERVAL).await;
+                } else if browser.with(|it, _| it.has_blocks(cids))?
+                    || waits.next().is_none()
+                    || replica.timeout(FETCH_INTERVAL, self.offline(replica)).await.is_some()
+                {
+                    return Ok(());
+                }
             }
-            Ok(())
         })
     }
 

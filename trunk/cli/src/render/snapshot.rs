@@ -83,7 +83,7 @@ pub(crate) fn verified(answer: &VerifyAnswer, look: &Look) -> String {
     }
     for name in &answer.snapshot.pinned_by {
         if answer.holders.iter().all(|asked| asked.holder != *name) {
-            out += &format!("  {} is not connected and was not checked.\n", clean_line(name));
+            out += &format!("  {} is unreachable and was not checked.\n", clean_line(name));
         }
     }
     out

@@ -274,7 +274,7 @@ async fn arrive(
 /// this one in: a host may lag, or lie.
 fn has_caught_up(replica: &Replica) -> bool {
     let status = replica.status();
-    status.peers.iter().any(|peer| peer.greeted && peer.order_at <= status.applied.i)
+    status.ready_peers().any(|peer| peer.order_at <= status.applied.i)
         && status.applied == status.end
         && replica.is_as_far_as_its_admission()
 }

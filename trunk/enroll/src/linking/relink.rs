@@ -8,7 +8,6 @@
 //! A device may also be unknown: its identity came back from a copy that is older than it. Nobody
 //! removed it, so what it wrote is brought back without a question.
 
-use super::is_greeted_by;
 use crate::linking::Linking;
 use rhizome_api::quarantine::AcceptRequest;
 use rhizome_api::{ApiError, Problem};
@@ -63,7 +62,7 @@ pub async fn may_join(node: &Node, id: &IdentityId, admitter: DeviceId) -> Resul
     let identity = node.open(&home)?;
     let me = identity.handle.device();
     let belongs = identity.handle.look(move |replica, _| {
-        replica.control().state().is_live(&me) && is_greeted_by(replica, admitter)
+        replica.control().state().is_live(&me) && replica.is_peer_ready(&admitter)
     });
     if belongs.await.unwrap_or_default() { Err(linked()) } else { Ok(()) }
 }

@@ -4,13 +4,14 @@
 //! them as usual. Nothing is stored here.
 
 use super::session::{Inbox, Outbox, Session};
-use super::{POLL_INTERVAL, PROGRESS_BYTES, STALL_TIMEOUT, Transfer, stalled};
+use super::{POLL_INTERVAL, PROGRESS_BYTES, Transfer, stalled};
 use rhizome_api::peer::PeerMoveEvent;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;
 use rhizome_home::clock;
 use rhizome_log::LogId;
 use rhizome_node::Identity;
+use rhizome_node::timing::Timing;
 use rhizome_replica::{Hello, Manifest, Message, Part};
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
@@ -59,7 +60,7 @@ impl Bridge {
         let (mut offers, requests) = Offers::new();
         let finished = async {
             let (mut progressed, mut last, mut wanted) = (Instant::now(), None, None);
-            while progressed.elapsed() < STALL_TIMEOUT {
+            while progressed.elapsed() < Timing::get().stall {
                 tokio::time::sleep(POLL_INTERVAL).await;
                 if wanted.is_none() && source.borrow().is_complete {
                     let all = source.borrow().clone();

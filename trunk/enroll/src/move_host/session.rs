@@ -1,6 +1,6 @@
 //! A sync session with a host that bypasses this device's replica.
 
-use super::{STALL_TIMEOUT, Transfer, full, stalled};
+use super::{Transfer, full, stalled};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, decode};
 use rhizome_channel::{ADDRESS_STREAM, Addresses, SESSION_STREAM};
@@ -8,6 +8,7 @@ use rhizome_identity::DeviceId;
 use rhizome_net::{FrameReceiver, FrameSender, Link};
 use rhizome_node::peers::connection::Connection;
 use rhizome_node::peers::{BLOCKS_STREAM, dial, session};
+use rhizome_node::timing::Timing;
 use rhizome_node::{Identity, Tasks};
 use rhizome_replica::{Hello, Message, Part};
 use std::sync::Arc;
@@ -127,7 +128,7 @@ impl Inbox {
                 }
             }
         };
-        timeout(STALL_TIMEOUT, search).await.map_err(|_| stalled())?
+        timeout(Timing::get().stall, search).await.map_err(|_| stalled())?
     }
 }
 

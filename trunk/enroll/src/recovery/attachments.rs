@@ -11,7 +11,7 @@ use rhizome_node::Node;
 use rhizome_node::documents::totals::Totals;
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::facts::Facts;
-use rhizome_node::peers::greeting::greeted_connections;
+use rhizome_node::timing::Timing;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
@@ -19,9 +19,6 @@ use tokio::task::block_in_place;
 
 /// How long a host that is connected may offer nothing before it is taken to have no more.
 const OFFER_WAIT: Duration = Duration::from_secs(3);
-
-/// How long it may be away, or send nothing of what it offered.
-const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// How often it is looked.
 const LOOK_PAUSE: Duration = Duration::from_millis(200);
@@ -74,17 +71,18 @@ pub(super) async fn await_attachments(
     let mut last = (None, Instant::now());
     loop {
         let missing = block_in_place(|| totals.missing(identity.handle.index()))?;
-        let connections = greeted_connections(identity).await?;
+        let connections = identity.connections().ids_if_all_ready();
         let blocks = identity.handle.look(|replica, _| replica.blocks_awaited()).await?;
         if missing == 0 {
             return Ok(());
         }
         let is_idle = blocks == 0 && connections.is_some_and(|ids| !ids.is_empty());
+        let limit = if is_idle { OFFER_WAIT } else { Timing::get().stall };
         if last.0 != Some((missing, blocks, is_idle)) {
             last = (Some((missing, blocks, is_idle)), Instant::now());
             let total = totals.attachments();
             let _ = events.try_send(RestoreEvent::Attachments { here: total - missing, total });
-        } else if identity.inflow.silence(last.1) > if is_idle { OFFER_WAIT } else { SILENCE_MAX } {
+        } else if identity.inflow.silence(last.1) > limit {
             return Ok(());
         }
         tokio::time::sleep(LOOK_PAUSE).await;

@@ -11,6 +11,7 @@ use rhizome_api::{ApiError, DeviceKind, Problem};
 use rhizome_identity::{DeviceId, RecoveryKit};
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::facts::Facts;
+use rhizome_node::timing::Timing;
 use rhizome_replica::Replica;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -18,9 +19,6 @@ use tokio::sync::mpsc;
 
 /// How long a host is given to greet the device that it let in a moment ago.
 const GREETING_WAIT: Duration = Duration::from_secs(30);
-
-/// How long a host may send nothing while it has more.
-const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// How long the order may wait for changes that the host does not name, before they are taken for
 /// lacking there: it tells of its logs and of the order in messages of their own.
@@ -51,7 +49,7 @@ fn behind(replica: &Replica, host: &DeviceId) -> Behind {
         return Behind::Removed;
     }
     let status = replica.status();
-    let Some(peer) = status.peers.iter().find(|peer| peer.device == *host && peer.greeted) else {
+    let Some(peer) = status.ready_peer(host) else {
         return Behind::Silent;
     };
     let (coming, waiting) =
@@ -123,8 +121,8 @@ async fn follow(
                 let hint = "check that the host is running, then restore again to resume";
                 return Err(ApiError::new(Problem::PEER_UNREACHABLE, message).hint(hint));
             }
-            Behind::By(_) if silent > SILENCE_MAX && takes_less => return Ok(()),
-            Behind::By(changes) if silent > SILENCE_MAX => {
+            Behind::By(_) if silent > Timing::get().stall && takes_less => return Ok(()),
+            Behind::By(changes) if silent > Timing::get().stall => {
                 let message =
                     format!("{address} has {changes} more changes but is not sending them");
                 let hint = "restore again to resume. If that fails, the host's copy may be \

@@ -253,15 +253,13 @@ async fn rehearse(
 
 /// What is known once the host has said what it holds: a pod that just started has no link yet.
 async fn heard_from_host(identity: &Identity, found: &Found) -> Result<Facts, ApiError> {
-    let since = Instant::now();
-    identity.wake.notify_one();
-    loop {
-        let facts = Facts::of(identity).await?;
-        if behind(&facts, found).is_some() || since.elapsed() > HELLO_WAIT {
-            return Ok(facts);
-        }
-        tokio::time::sleep(LOOK_PAUSE).await;
-    }
+    let facts = Facts::of(identity).await?;
+    let Some(host) = host(&facts, found).filter(|_| behind(&facts, found).is_none()) else {
+        return Ok(facts);
+    };
+    // The drill itself uses its own connection, so it goes on without this one.
+    let _ = identity.connections().ready(host.id, Instant::now() + HELLO_WAIT).await;
+    Facts::of(identity).await
 }
 
 /// How many changes the host lacks, if it said.

@@ -15,18 +15,15 @@ use rhizome_node::identity::Identity;
 use rhizome_node::peers::conversation::{RecoverMessage, hear_unless_silent, say};
 use rhizome_node::peers::dialer::Dial;
 use rhizome_node::peers::hosts;
+use rhizome_node::timing::Timing;
 use rhizome_node::{Node, RECOVER_NAME};
 use rhizome_replica::{Manifest, PinPurpose};
 use serde_bytes::ByteBuf;
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::time::Duration;
 use tokio::sync::mpsc;
 
 const UNREACHABLE_HINT: &str = "check that firewalls allow UDP, or use the host's wss:// address";
-
-/// For how long nothing of an answer may come. All of it may take a slow line minutes.
-const SILENCE_MAX: Duration = Duration::from_secs(60);
 
 /// Attachment blocks that are read at once: up to 8 MiB.
 const READ_BLOCKS: usize = 8;
@@ -341,7 +338,7 @@ impl Conversation {
     }
 
     async fn hear(&mut self) -> Result<RecoverMessage, ApiError> {
-        let heard = hear_unless_silent(&mut self.receiver, SILENCE_MAX).await;
+        let heard = hear_unless_silent(&mut self.receiver, Timing::get().stall).await;
         let silent = || {
             let message = format!("{} stopped responding", self.address);
             let hint = "try again with this host or another";

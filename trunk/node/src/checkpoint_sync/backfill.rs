@@ -4,12 +4,11 @@ use super::reread::{self, Tally};
 use super::source::{Source, SyncError};
 use super::spool::{self, Spool};
 use crate::identity::actor::PruneOutcome;
-use crate::peers::session;
 use crate::{Handle, Identity};
 use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_net::Link;
 use rhizome_replica::checkpoint_sync::{Backfill, BackfillError, Offer, OfferPolicy, Response};
-use rhizome_replica::{CloseReason, Command, Replica};
+use rhizome_replica::{Command, Replica};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::sync::{Arc, Weak};
@@ -234,10 +233,7 @@ async fn finish(identity: &Identity) {
     block_in_place(|| spool::remove(&identity.home));
     if is_abandoned {
         // A peer that is behind gets the checkpoint at the start of a session.
-        let links: Vec<_> = identity.links().iter().map(|(id, (at, _))| (*id, *at)).collect();
-        for (device, connection) in links {
-            session::close(identity, &device, connection, CloseReason::Anew);
-        }
+        identity.connections().restart_all();
     }
     // Other devices wait for this attestation before they prune.
     if let Err(error) = identity.handle.command(Command::Seal).await {

@@ -107,20 +107,9 @@ async fn fetch_from(
 
 /// Other devices are often off, so only an absent host counts as a failure.
 async fn connection(identity: &Identity, peer: &Candidate, waits: bool) -> Result<Link, SyncError> {
-    let since = Instant::now();
-    loop {
-        if let Some(link) = identity.link(&peer.device).filter(|link| link.ended().is_none()) {
-            return Ok(link);
-        }
-        if !waits || since.elapsed() > CONNECT_TIMEOUT {
-            return Err(if peer.is_host {
-                SyncError::Disconnected
-            } else {
-                SyncError::Unavailable
-            });
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
+    let deadline = Instant::now() + if waits { CONNECT_TIMEOUT } else { Duration::ZERO };
+    let link = identity.connections().link(peer.device, deadline).await;
+    link.map_err(|_| if peer.is_host { SyncError::Disconnected } else { SyncError::Unavailable })
 }
 
 /// Narrows `missing` to the part that the peer has, and adds that part.

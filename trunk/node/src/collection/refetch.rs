@@ -7,6 +7,7 @@ use crate::api_error;
 use crate::documents::totals::Totals;
 use crate::identity::facts::Facts;
 use crate::identity::{Identity, pins};
+use crate::timing::Backoff;
 use rhizome_api::ApiError;
 use rhizome_block::tree::{TreeRef, Walk as Tree};
 use rhizome_block::{BLOCK_BYTES_MAX, Cid, Link};
@@ -32,10 +33,9 @@ const BLOCKS_AT_ONCE: usize = 16;
 
 /// Looks for missing attachments until the identity closes.
 pub(crate) async fn run(weak: Weak<Identity>) {
-    let mut interval = INTERVAL_MIN;
+    let mut backoff = Backoff::new(INTERVAL_MIN, INTERVAL_MAX);
     loop {
-        tokio::time::sleep(interval).await;
-        interval = INTERVAL_MAX.min(interval * 2);
+        tokio::time::sleep(backoff.step()).await;
         let Some(identity) = weak.upgrade() else { return };
         match identity.handle.while_open(refetch(&identity)).await {
             Ok(Ok(())) => {}
@@ -49,7 +49,7 @@ async fn refetch(identity: &Identity) -> Result<(), ApiError> {
     let is_due = identity
         .handle
         .look(|replica, _| replica.files_released_at().is_some() && replica.blocks_awaited() == 0);
-    if identity.links().is_empty() || identity.is_half_restored() || !is_due.await? {
+    if identity.connections().is_empty() || identity.is_half_restored() || !is_due.await? {
         return Ok(());
     }
     let facts = Facts::of(identity).await?;

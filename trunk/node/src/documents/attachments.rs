@@ -215,7 +215,7 @@ async fn fill(
     let mut tree = Tree::new(TreeRef { link, bytes: blob.bytes, depth: blob.depth }, u64::MAX)?;
     // Nobody comes any more who was not found when the pod started.
     let may_come = clock::now_ms().abs_diff(identity.opened_ms) < FOUND_WITHIN_MS;
-    let is_alone = identity.links().is_empty() && !may_come;
+    let is_alone = identity.connections().is_empty() && !may_come;
     let mut next_wait = identity.patience.wait(Instant::now());
     while !tree.is_done() {
         let wait = std::mem::replace(&mut next_wait, PART_WAIT);

@@ -1,7 +1,6 @@
 //! Reads blocks from the store, or else from a peer.
 
 use super::trim_if_due;
-use crate::peers::greeting::until_greeted;
 use crate::{Identity, api_error};
 use rhizome_api::ApiError;
 use rhizome_block::{Cid, Codec};
@@ -9,7 +8,7 @@ use rhizome_home::blocking::block_in_place;
 use rhizome_home::clock;
 use rhizome_log::Overlay;
 use rhizome_replica::{Access, read_block, space};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// How long a peer may send nothing before the others are asked.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -21,7 +20,7 @@ const CONNECT_MS: u64 = 5_000;
 const ATTEMPTS: usize = 2;
 
 /// Returns the bytes of each block or known manifest, in order. `None` means that neither this
-/// device nor a connected peer has an intact copy. Pass about 16 MiB at a time.
+/// device nor a ready peer has an intact copy; an unreachable peer may. Pass about 16 MiB at once.
 ///
 /// # Errors
 ///
@@ -81,11 +80,10 @@ async fn read_stored(
 
 async fn has_peer(identity: &Identity) -> Result<bool, ApiError> {
     let left_ms = CONNECT_MS.saturating_sub(clock::now_ms().abs_diff(identity.opened_ms));
-    let greeted = identity.handle.until(|replica| {
-        !replica.is_on_demand() || replica.status().peers.iter().any(|peer| peer.greeted)
-    });
-    tokio::time::timeout(Duration::from_millis(left_ms), greeted).await.unwrap_or(Ok(()))?;
-    Ok(!identity.links().is_empty())
+    if left_ms > 0 && identity.handle.look(|replica, _| replica.is_on_demand()).await? {
+        identity.connections().any_ready(Instant::now() + Duration::from_millis(left_ms)).await;
+    }
+    Ok(!identity.connections().expected().is_empty())
 }
 
 /// Resolves once the blocks are stored, every peer has said that it lacks them, or on timeout.
@@ -94,7 +92,7 @@ async fn request(identity: &Identity, cids: Vec<Cid>) -> Result<(), ApiError> {
     let (stored, asked) = (handle.want(cids.clone()), cids);
     // The actor receives this after the request, which is polled first.
     let answered = async {
-        until_greeted(identity).await?;
+        identity.connections().settled().await;
         handle.until(move |replica| !asked.iter().any(|it| replica.is_requested(it))).await
     };
     tokio::select! {

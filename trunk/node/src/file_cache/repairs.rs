@@ -4,13 +4,12 @@
 //! the block is protected from eviction until the peer repeats its request.
 
 use super::Lease;
-use crate::peers::session;
 use crate::{Identity, api_error};
 use rhizome_api::ApiError;
 use rhizome_block::Cid;
 use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_identity::DeviceId;
-use rhizome_replica::{CloseReason, LOST_MAX, Part, WANT_MAX, block_location, listed_file_sets};
+use rhizome_replica::{LOST_MAX, Part, WANT_MAX, block_location, listed_file_sets};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
@@ -61,10 +60,7 @@ pub fn offer_repairs(identity: &Identity) {
     let peers = BTreeSet::from_iter(ready.map(|(_, (peer, _))| *peer));
     drop(requests);
     for peer in peers {
-        let connection = identity.links().get(&peer).map(|link| link.0);
-        if let Some(connection) = connection {
-            session::close(identity, &peer, connection, CloseReason::Anew);
-        }
+        identity.connections().restart(&peer);
     }
 }
 

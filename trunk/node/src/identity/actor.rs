@@ -43,6 +43,7 @@ use crate::identity::notices::{Notice, NoticeReceiver, NoticeSender, notices};
 use crate::identity::resilient_index::{Renewal, ResilientIndex, let_go};
 use crate::listeners::echo::Echo;
 use crate::listeners::registry::Publisher;
+use crate::peers::connections::Tracker;
 use ask::Reply;
 use background_prune::Pruner;
 use collect::Collect;
@@ -89,6 +90,8 @@ struct Line {
     /// What is said goes here, until it is hung up.
     sender: Option<mpsc::Sender<Message>>,
     brake: Option<Brake>,
+    /// Whether its hello was reported to the tracker.
+    is_ready: bool,
 }
 
 /// Everything an actor needs to run.
@@ -120,6 +123,7 @@ struct Actor {
     journal: Segments,
     reopen: Reopen,
     peers: BTreeMap<DeviceId, Line>,
+    tracker: Arc<Tracker>,
     tickets: u64,
     writes: BTreeMap<Ticket, Reply<WriteDone>>,
     commands: BTreeMap<Ticket, Reply<Outcome>>,
@@ -246,6 +250,7 @@ pub fn start(parts: Parts, sync: CheckpointSync, tasks: &crate::Tasks) -> (Handl
         runtime: tokio::runtime::Handle::current(),
         tasks: tasks.clone(),
         moved: Arc::default(),
+        tracker: Arc::default(),
         checkpoint_sync: Arc::clone(&checkpoint_sync),
         // At the level of errors, or a usual log would have those without it.
         span: tracing::error_span!(parent: None, "identity", id = %parts.identity),
@@ -258,6 +263,7 @@ pub fn start(parts: Parts, sync: CheckpointSync, tasks: &crate::Tasks) -> (Handl
         journal: parts.journal,
         reopen: parts.reopen,
         peers: BTreeMap::new(),
+        tracker: Arc::clone(&handle.tracker),
         tickets: 0,
         writes: BTreeMap::new(),
         commands: BTreeMap::new(),
@@ -469,7 +475,8 @@ impl Actor {
                 if self.peers.get(&device).is_some_and(|line| line.connection > connection) {
                     return None;
                 }
-                self.peers.insert(device, Line { connection, sender: Some(sender), brake });
+                let line = Line { connection, sender: Some(sender), brake, is_ready: false };
+                self.peers.insert(device, line);
                 Some(Input::PeerUp(device))
             }
             Ask::PeerSaid { device, connection, message } => {
@@ -537,7 +544,17 @@ impl Actor {
         Ticket(self.tickets)
     }
 
+    fn report_hellos(&mut self) {
+        for (device, line) in &mut self.peers {
+            if !line.is_ready && self.engine.replica().is_peer_ready(device) {
+                line.is_ready = true;
+                self.tracker.greet(device, line.connection);
+            }
+        }
+    }
+
     fn perform(&mut self, done: Done) {
+        self.report_hellos();
         // Whoever hears of a change may ask at once how new it is.
         let current = self.engine.replica().is_current() && self.engine.views() == Views::Current;
         self.pulse
@@ -626,6 +643,7 @@ impl Actor {
         if let Some(line) = self.peers.get_mut(&device) {
             let (connection, sender) = (line.connection, line.sender.take());
             line.brake = None;
+            self.tracker.close(&device, connection);
             self.notify(Notice::Close(device, connection, reason, sender));
         }
     }

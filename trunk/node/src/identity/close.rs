@@ -49,10 +49,7 @@ pub async fn close_and_wait(node: &Node, identity: &Arc<Identity>) -> Result<(),
 /// Has everything end that holds an identity whose actor has ended, also by a failure: until then
 /// its folder is locked, and nobody can open it again.
 pub async fn release(identity: &Identity) {
-    let links: Vec<_> = std::mem::take(&mut *identity.links()).into_values().collect();
-    for (_, link) in links {
-        link.close(0, "reopening the identity");
-    }
+    identity.connections().close_all("reopening the identity");
     identity.wake.notify_one();
     identity.order.stop().await;
 }

@@ -37,7 +37,7 @@ pub async fn describe(identity: &Identity, device: DeviceId) -> Device {
         return Device { id: device.to_string(), ..Device::default() };
     };
     let id = device.to_string();
-    let path = identity.links().get(&device).map(|(_, connection)| connection.path());
+    let path = identity.connections().transport(&device).map(|connection| connection.path());
     let connected = path.is_some();
     let heard = meta.heard_ms.get(&id).copied();
     Device {

@@ -156,7 +156,8 @@ impl Facts {
         facts.meta.forget_times_ahead(clock::now_ms());
         facts.opened_ms = identity.opened_ms;
         facts.leading = identity.order.leader().await;
-        facts.connected = identity.links().iter().map(|(id, (_, it))| (*id, it.path())).collect();
+        let transports = identity.connections().transports();
+        facts.connected = transports.iter().map(|(id, it)| (*id, it.path())).collect();
         facts.missed = identity.missed().clone();
         let cloud = facts.others().filter(|one| one.kind == DeviceKind::CloudPeer);
         let cloud = cloud.filter(|one| facts.keeps_copy(one)).map(|one| one.id).collect();
@@ -170,7 +171,8 @@ impl Facts {
     /// Counts nobody as connected whose link has stalled. That is for people to read: the link may
     /// go on, so nothing is refused or allowed by it.
     pub fn overlook_stalled(&mut self, identity: &Identity) {
-        for (device, _) in identity.links().iter().filter(|(_, (_, line))| line.is_stalled()) {
+        for (device, _) in identity.connections().transports().iter().filter(|it| it.1.is_stalled())
+        {
             self.connected.remove(device);
             // It may be of days ago, when the device was dialled before this link.
             self.missed.retain(|one, why| one != device || why.instead == Instead::Full);
@@ -179,8 +181,7 @@ impl Facts {
 
     /// The devices to which events are on their way.
     pub fn peers_that_lack(&self) -> impl Iterator<Item = &PeerStatus> {
-        let lacks = |peer: &&PeerStatus| peer.greeted && peer.lacking > 0;
-        self.status.peers.iter().filter(lacks).filter(|peer| self.is_connected(&peer.device))
+        self.status.ready_peers().filter(|peer| peer.lacking > 0 && self.is_connected(&peer.device))
     }
 
     /// Counts which attachments other devices lack. Most questions are not about that.
@@ -332,8 +333,7 @@ impl Facts {
     /// Whether a device is connected and has sent its hello, so that it can be sent requests.
     #[must_use]
     pub fn is_greeted(&self, device: &DeviceId) -> bool {
-        self.is_connected(device)
-            && self.status.peers.iter().any(|peer| peer.device == *device && peer.greeted)
+        self.is_connected(device) && self.status.ready_peer(device).is_some()
     }
 
     /// Why a device was not reached the last time, if it is not there.
@@ -583,8 +583,7 @@ impl Facts {
         if self.status.left_behind.contains(device) {
             return None;
         }
-        let peer = self.status.peers.iter().find(|peer| peer.device == *device);
-        let said = peer.filter(|peer| peer.greeted).map(|peer| peer.lacking);
+        let said = self.status.ready_peer(device).map(|peer| peer.lacking);
         // One that is reached through a peer has got from there what it lacked when it parted.
         let is_still_so = |lacking: &u64| *lacking == 0 || self.relay_to(device).is_none();
         let said = said.or_else(|| self.status.parted.get(device).copied().filter(is_still_so));

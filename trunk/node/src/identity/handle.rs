@@ -7,6 +7,7 @@ use crate::identity::resilient_index::ResilientIndex;
 use crate::identity::write_queue::WriteQueue;
 use crate::listeners::echo::Echo;
 use crate::listeners::registry::Registry;
+use crate::peers::connections::Tracker;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
@@ -95,6 +96,8 @@ pub struct Handle {
     pub(crate) moved: Arc<AtomicBool>,
     /// Shared with the actor.
     pub(crate) checkpoint_sync: Arc<crate::checkpoint_sync::CheckpointSync>,
+    /// The state of the connections; also shared with the actor.
+    pub(crate) tracker: Arc<Tracker>,
     /// Says in the log whom a line is about: a host has thousands.
     pub(crate) span: tracing::Span,
 }

@@ -198,7 +198,6 @@ fn open_over(
         strangers: Semaphore::new(STRANGERS_MAX),
         is_replaced: AtomicBool::new(false),
         wake: Notify::new(),
-        new_connections: Default::default(),
         alarms: Mutex::default(),
         fence,
         order: crate::order::Slot::default(),

@@ -7,7 +7,6 @@
 use crate::identity::Identity;
 use crate::identity::facts::{Facts, Member};
 use crate::identity::packs;
-use crate::peers::greeting::greeted_connections;
 use rhizome_api::log::{Damage, RepairEvent, VerifyAnswer};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, Codec, peek_kind};
@@ -276,10 +275,11 @@ struct Others {
 async fn wait_for_others(identity: &Identity, events: Option<&Events>) -> Result<Others, ApiError> {
     let since = Instant::now();
     identity.wake.notify_one();
+    identity.connections().settled().await;
+    let mut changes = identity.connections().watch();
     loop {
         let facts = Facts::of(identity).await?;
-        let peers = facts.status.peers.iter().filter(|peer| peer.greeted);
-        let here: BTreeSet<DeviceId> = peers.map(|peer| peer.device).collect();
+        let here = identity.connections().ready_devices();
         let absent = || facts.others().filter(|one| !here.contains(&one.id));
         // One that counts as away may just have come back. It is about to say hello, or to dial
         // again: two that dial at once close each other's link.
@@ -296,10 +296,17 @@ async fn wait_for_others(identity: &Identity, events: Option<&Events>) -> Result
         if away.is_empty() || since.elapsed() > patience {
             return Ok(Others { away, is_anybody_here: !here.is_empty() });
         }
-        if !awaited.is_empty() {
-            tell(events, RepairEvent::Waiting { devices: awaited });
+        let report = async {
+            if let Some(events) = events.filter(|_| !awaited.is_empty()) {
+                let _ = events.send(RepairEvent::Waiting { devices: awaited }).await;
+            }
+            identity.handle.ask.closed().await;
+        };
+        tokio::select! {
+            () = report => {}
+            () = changes.changed() => {}
+            () = tokio::time::sleep_until((since + patience).into()) => {}
         }
-        tokio::time::sleep(LOOK_PAUSE).await;
     }
 }
 
@@ -308,7 +315,7 @@ async fn wait_for_arrivals(identity: &Identity) -> Result<(), ApiError> {
     let (mut last, mut seen) = ((0, Instant::now()), Instant::now());
     loop {
         let status = identity.handle.look(|replica, _| replica.status()).await?;
-        let here = status.peers.iter().filter(|peer| peer.greeted);
+        let here = status.ready_peers();
         let is_over = match here.map(|peer| peer.ahead).reduce(u64::saturating_add) {
             None => seen.elapsed() > LINK_WAIT,
             Some(ahead) => {
@@ -335,12 +342,12 @@ async fn request_copies(
 ) -> Result<Vec<Option<Source>>, ApiError> {
     let mut from = vec![None; reading.lost.len()];
     for retries_left in (0..=RECONNECT_RETRIES).rev() {
-        let before = greeted_connections(identity).await?;
+        let before = identity.connections().ids_if_all_ready();
         let open = Vec::from_iter((0..from.len()).filter(|at| from[*at].is_none()));
         let lost = open.iter().map(|at| reading.lost[*at].clone()).collect();
         let found = ask(identity, Repair { lost, gaps: reading.gaps_to_fill() }, events).await?;
         open.into_iter().zip(found).for_each(|(at, source)| from[at] = source);
-        let was_stable = before.is_some() && before == greeted_connections(identity).await?;
+        let was_stable = before.is_some() && before == identity.connections().ids_if_all_ready();
         if retries_left == 0 || was_stable || !from.contains(&None) {
             break;
         }

@@ -71,8 +71,7 @@ async fn take_attachments(identity: &Identity, lost: &mut Vec<Lost>) -> Result<V
 /// If it came back with the events, what was written again would count twice. So a dormant one is
 /// waited for, too.
 fn refuse_while_one_is_away(facts: &Facts) -> Result<(), ApiError> {
-    let is_here = |id| facts.status.peers.iter().any(|peer| peer.greeted && peer.device == id);
-    let Some(away) = facts.others().find(|one| !is_here(one.id)) else { return Ok(()) };
+    let Some(away) = facts.others().find(|one| !facts.is_greeted(&one.id)) else { return Ok(()) };
     let message = format!("cannot salvage yet: {} may have an intact copy", away.name);
     let hint = format!("bring it online, or rhizome device lost {}", word(&away.name));
     Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))

@@ -200,7 +200,7 @@ async fn voters(identity: &Identity) -> Vec<DeviceId> {
 }
 
 fn connected(identity: &Identity) -> BTreeSet<DeviceId> {
-    identity.links().keys().copied().collect()
+    identity.connections().devices()
 }
 
 /// Devices that are connected, and voters that were a moment ago: who starts anew, or whom we have

@@ -9,6 +9,7 @@ use crate::identity::Identity;
 use crate::peers::dialer::{Dial, DialError};
 use crate::peers::last_seen::Missed;
 use crate::peers::{punch, session};
+use crate::timing::Backoff;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use rhizome_channel::server_name;
 use rhizome_home::addresses_of;
@@ -65,7 +66,7 @@ const PAUSE_AFTER_PROGRESS_MAX: Duration = Duration::from_secs(1);
 struct Pause {
     until: Instant,
     /// How long it lasts while no try succeeds.
-    length: Duration,
+    backoff: Backoff,
     /// When the last link began.
     linked: Option<Instant>,
     /// How many links in a row ended early: the other one answers, and does not want us (yet).
@@ -76,20 +77,21 @@ struct Pause {
 
 impl Pause {
     fn new(until: Instant) -> Self {
-        Self { until, length: PAUSE_MIN, linked: None, brief: 0, shared_events: 0 }
+        let backoff = Backoff::new(2 * PAUSE_MIN, PAUSE_MAX);
+        Self { until, backoff, linked: None, brief: 0, shared_events: 0 }
     }
 
     /// A try failed.
     fn failed(&mut self, now: Instant, length_max: Duration) {
-        self.length = (self.length * 2).min(length_max);
-        self.until = now + jittered(self.length);
+        self.backoff.set_max(length_max);
+        self.until = now + jittered(self.backoff.step());
     }
 
     /// A link begins: how soon another one may, should this one end at once.
     fn linked(&mut self, now: Instant) {
         let early = self.linked.replace(now).is_some_and(|last| now - last < STEADY);
         self.brief = if early { self.brief.saturating_add(1) } else { 0 };
-        self.length = PAUSE_MIN;
+        self.backoff.reset();
         self.until = now + LATER;
         if self.brief > BRIEF_LINKS {
             let length = PAUSE_MIN * 2_u32.saturating_pow(self.brief.min(16));
@@ -109,7 +111,7 @@ impl Pause {
 
     /// Something changed: an address is known, a link ended, the network is another.
     fn woken(&mut self, now: Instant, turn: Duration) {
-        self.length = PAUSE_MIN;
+        self.backoff.reset();
         let pause = if self.brief <= BRIEF_LINKS { turn } else { PAUSE_MAX };
         self.until = self.until.min(now + pause);
     }
@@ -193,7 +195,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                 }
             }
             Some(ended) = sessions.next() => note_closed(&identity, &mut pauses, ended).await,
-            () = identity.new_connections.registered() => cancel_connected(&identity, &mut dialled),
+            () = identity.handle.tracker.opened() => cancel_connected(&identity, &mut dialled),
             () = identity.wake.notified() => {
                 // Who was seen somewhere else is not waited for where it was.
                 dialled.retain(|device, one| one.is_current(&identity, device));
@@ -253,12 +255,11 @@ async fn serve(node: Node, identity: Arc<Identity>, link: Link) -> Option<Device
 }
 
 async fn return_to_udp(node: &Node, identity: &Weak<Identity>, tunnel: &Link) -> Option<()> {
-    let (device, mut pause) = (tunnel.peer(), UDP_RETRY_MIN);
+    let (device, mut backoff) = (tunnel.peer(), Backoff::new(UDP_RETRY_MIN, UDP_RETRY_MAX));
     let seed = *identity.upgrade()?.home.keys().ok()?.device.signing.secret();
     let dial = Dial::new(node, tunnel.name(), Expect::Key(device)).with_key(seed);
     loop {
-        tokio::time::sleep(jittered(pause)).await;
-        pause = (pause * 2).min(UDP_RETRY_MAX);
+        tokio::time::sleep(jittered(backoff.step())).await;
         let addresses = addresses_known(&*identity.upgrade()?, &device);
         if let Ok(link) = dial.udp(&addresses).await {
             node.tasks().spawn(session::serve(node.clone(), identity.upgrade()?, link, true));

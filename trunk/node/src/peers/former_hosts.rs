@@ -4,6 +4,7 @@
 //! new address from the old host. The removal can come first, and it ends the connection.
 
 use crate::peers::{HOSTS_STREAM, dial, other_hosts};
+use crate::timing::Backoff;
 use crate::{Identity, Node};
 use rhizome_home::addresses_of;
 use rhizome_identity::DeviceId;
@@ -25,13 +26,12 @@ pub(super) fn ask(node: &Node, identity: &Arc<Identity>) -> Option<AbortOnDropHa
     let (node, identity) = (node.clone(), Arc::clone(identity));
     let task = node.tasks().spawn(async move {
         let asking = async {
-            let mut pause = RETRY_MIN;
+            let mut backoff = Backoff::new(RETRY_MIN, RETRY_MAX);
             while let Some(hosts) = to_ask(&identity).await {
                 for (host, addresses) in hosts {
                     let _ = timeout(TIMEOUT, ask_one(&node, &identity, host, addresses)).await;
                 }
-                sleep(pause).await;
-                pause = RETRY_MAX.min(pause * 2);
+                sleep(backoff.step()).await;
             }
         };
         let _ = identity.handle.while_open(asking).await;

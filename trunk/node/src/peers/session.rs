@@ -20,13 +20,13 @@ use crate::peers::{
     BLOCKS_STREAM, HOSTS_STREAM, ORDER_STREAM, dial, is_live, other_hosts, presence,
 };
 use crate::quota::duplicate_bytes;
+use crate::timing::Timing;
 use rhizome_channel::{ADDRESS_STREAM, PRESENCE_STREAM, REACH_STREAM, SESSION_STREAM};
 use rhizome_home::clock::Moment;
 use rhizome_identity::DeviceId;
 use rhizome_net::{FrameReceiver, FrameSender, Link, LinkError};
 use rhizome_replica::{CloseReason, Message, Replica};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
@@ -68,19 +68,9 @@ const ADMITTED_WITHIN: Duration = Duration::from_secs(60);
 const ANSWERED_WITHIN: Duration = Duration::from_secs(2);
 const LOOK_PAUSE: Duration = Duration::from_millis(20);
 
-/// Numbers connections, so that news of an old one is told from news of a new one.
-static CONNECTIONS: AtomicU64 = AtomicU64::new(1);
-
 /// Closes a link. From here on nothing is heard over it; whoever was removed still hears why.
 pub fn close(identity: &Identity, device: &DeviceId, connection: u64, reason: CloseReason) {
-    let closed = {
-        let mut links = identity.links();
-        let is_it = links.get(device).is_some_and(|(current, _)| *current == connection);
-        is_it.then(|| links.remove(device)).flatten()
-    };
-    if let Some((_, link)) = closed {
-        // It says anew whether it is full.
-        identity.full_hosts().remove(device);
+    if let Some(link) = identity.connections().remove(device, connection) {
         tracing::info!(peer = %device.short(), ?reason, "closing a connection");
         match reason {
             CloseReason::NotAdmitted => {
@@ -131,8 +121,7 @@ struct Standing {
 
 impl Standing {
     async fn holds(&mut self, identity: &Identity, device: DeviceId) -> bool {
-        let links = || identity.links().get(&device).is_some_and(|(at, _)| *at == self.connection);
-        if !links() {
+        if identity.connections().id(&device) != Some(self.connection) {
             return false;
         }
         if !self.live {
@@ -156,17 +145,7 @@ impl Standing {
 /// Notes the connection of a device, which counts from now on. Returns its number.
 pub fn register(identity: &Identity, device: DeviceId, line: Connection) -> u64 {
     voters::note_link(identity);
-    let (connection, replaced) = {
-        // Numbered under the lock, so that everybody takes the same one for the newer.
-        let mut links = identity.links();
-        let connection = CONNECTIONS.fetch_add(1, Ordering::Relaxed);
-        identity.new_connections.note(device);
-        (connection, links.insert(device, (connection, line)))
-    };
-    if let Some((_, old)) = replaced {
-        old.close(0, "replaced by a newer connection");
-    }
-    connection
+    identity.connections().insert(device, line)
 }
 
 /// Carries the session over a link until it ends.
@@ -299,7 +278,7 @@ pub fn told_why(error: &LinkError) -> Option<Missed> {
 /// Closes a connection if who is at its other end does not turn out to be a device of the identity,
 /// or if too many wait for that, or are connected to a host.
 pub async fn part_from_stranger(identity: Arc<Identity>, device: DeviceId, connection: u64) {
-    if identity.hosted && identity.links().len() > TENANT_LINKS_MAX {
+    if identity.hosted && identity.connections().count() > TENANT_LINKS_MAX {
         return close(&identity, &device, connection, CloseReason::Anew);
     }
     if is_live(&identity, device).await {
@@ -325,7 +304,7 @@ async fn begin(
     let (device, (outbox, queue)) = (link.peer(), mpsc::channel(OUTBOX_MAX));
     let backlog = limits::backlog(node, identity, connection);
     let beside = SideStreams::over(link.clone(), identity.tasks(), backlog.clone());
-    identity.tasks().spawn(write_frames(sender, beside, queue).in_current_span());
+    identity.tasks().spawn(write_frames(link.clone(), sender, beside, queue).in_current_span());
     if identity.handle.peer_up(device, connection, outbox, backlog).await.is_ok() {
         let reading = read_frames(node.clone(), Arc::clone(identity), device, connection, receiver);
         identity.tasks().spawn(reading.in_current_span());
@@ -339,10 +318,12 @@ async fn begin(
 }
 
 async fn write_frames(
+    link: Link,
     mut sender: FrameSender,
     mut beside: SideStreams,
     mut queue: mpsc::Receiver<Message>,
 ) {
+    Timing::get().delay_hello(link.closed()).await;
     let mut batch = Vec::new();
     while queue.recv_many(&mut batch, FRAMES_AT_ONCE).await > 0 {
         let mut frames = Vec::with_capacity(batch.len());
@@ -470,7 +451,7 @@ async fn read_frames(
 
 /// A connection has ended, over which a device was heard until now.
 pub async fn end(identity: &Arc<Identity>, device: DeviceId, connection: u64) {
-    unregister(identity, device, connection);
+    identity.connections().remove(&device, connection);
     if !identity.hosted {
         last_seen::note_relayed(identity).await;
     }
@@ -482,19 +463,10 @@ pub async fn end(identity: &Arc<Identity>, device: DeviceId, connection: u64) {
 
 /// A connection has ended.
 async fn forget(identity: &Identity, device: DeviceId, connection: u64) {
-    unregister(identity, device, connection);
+    identity.connections().remove(&device, connection);
     // The actor may have ended before its links did.
     let _ = identity.handle.peer_down(device, connection).await;
     if is_live(identity, device).await {
         identity.wake.notify_one();
-    }
-}
-
-fn unregister(identity: &Identity, device: DeviceId, connection: u64) {
-    let mut links = identity.links();
-    if links.get(&device).is_some_and(|(current, _)| *current == connection) {
-        links.remove(&device);
-        // It may have room when it is back.
-        identity.full_hosts().remove(&device);
     }
 }

@@ -180,7 +180,7 @@ pub async fn keep(identity: Weak<Identity>, keeps_all: bool) {
         if identity.handle.ask.is_closed() {
             return;
         }
-        if !identity.links().is_empty() && !identity.is_damaged() {
+        if !identity.connections().is_empty() && !identity.is_damaged() {
             // A link may last for months.
             repair::scrub(&identity);
         }

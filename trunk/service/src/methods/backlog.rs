@@ -5,32 +5,33 @@ use rhizome_api::pod::{Backlog, BacklogAnswer};
 use rhizome_api::{ApiError, DeviceKind, Empty};
 use rhizome_node::documents::totals::Totals;
 use rhizome_node::identity::facts::Facts;
-use rhizome_node::peers::greeting::until_greeted;
+use rhizome_node::peers::connections::PeerState;
 use rhizome_node::{Caller, Identity};
 use tokio::task::block_in_place;
 
 /// Reports on the identity and each of its spaces.
 pub async fn backlog(caller: &Caller, _: Empty) -> Result<BacklogAnswer, ApiError> {
     let identity = caller.identity()?;
-    let mut replicas = Vec::from_iter(of_replica("private data".to_owned(), &identity).await?);
+    let mut replicas = of_replica("private data".to_owned(), &identity).await?;
     for space in caller.node().holdings(&identity).await {
         if space.kind() == SPACE {
             let name = space.to_string();
             replicas.extend(match space.replica() {
                 Some(replica) => of_replica(name, replica).await?,
-                None => Some(Backlog { name, ..Backlog::default() }),
+                None => vec![Backlog { name, ..Backlog::default() }],
             });
         }
     }
     Ok(BacklogAnswer { replicas })
 }
 
-/// Returns `None` if there is no device that this pod could dial.
-async fn of_replica(name: String, replica: &Identity) -> Result<Option<Backlog>, ApiError> {
-    until_greeted(replica).await?;
+/// Returns nothing if there is no device that this pod could dial. A connected device without a
+/// hello may have any number of changes, so it gets an entry of its own, with no peers.
+async fn of_replica(name: String, replica: &Identity) -> Result<Vec<Backlog>, ApiError> {
+    replica.connections().settled().await;
     let mut facts = Facts::of(replica).await?;
     if facts.removed.is_some() || facts.others().all(|it| it.kind == DeviceKind::Browser) {
-        return Ok(None);
+        return Ok(Vec::new());
     }
     facts.overlook_stalled(replica);
     let index = replica.handle.index();
@@ -40,7 +41,7 @@ async fn of_replica(name: String, replica: &Identity) -> Result<Option<Backlog>,
     let unconfirmed = if facts.lacks_quorum() { 0 } else { facts.unplaced() };
     let incoming = missing + unconfirmed + status.checkpoint_blocks_awaited;
     let mut backlog = Backlog { name, incoming, ..Backlog::default() };
-    for peer in status.peers.iter().filter(|it| it.greeted && facts.is_connected(&it.device)) {
+    for peer in status.ready_peers().filter(|it| facts.is_connected(&it.device)) {
         let Some(member) = facts.members.get(&peer.device).filter(|it| facts.keeps_copy(it)) else {
             continue;
         };
@@ -52,5 +53,15 @@ async fn of_replica(name: String, replica: &Identity) -> Result<Option<Backlog>,
             backlog.outgoing += facts.lacks_attachments(&member.id);
         }
     }
-    Ok(Some(backlog))
+    let unheard = facts.others().filter(|it| match replica.connections().state(&it.id) {
+        PeerState::Offline | PeerState::Stalled => false,
+        PeerState::Connecting | PeerState::Silent => true,
+        // Its hello may be newer than `facts`.
+        PeerState::Ready => !facts.is_greeted(&it.id),
+    });
+    let unheard = unheard.filter(|it| facts.keeps_copy(it));
+    let names = unheard.map(|it| format!("{} on {}", backlog.name, it.name));
+    let mut entries = Vec::from_iter(names.map(|name| Backlog { name, ..Backlog::default() }));
+    entries.insert(0, backlog);
+    Ok(entries)
 }

@@ -246,7 +246,7 @@ async fn remove_alone(
 /// it to confirm anything, even that it is gone, the person's own devices order first.
 async fn hand_over(identity: &Identity, member: &Member) -> Result<(), ApiError> {
     let (since, me, leaving) = (Instant::now(), identity.handle.device(), member.id);
-    let is_linked = |device: &DeviceId| identity.links().contains_key(device);
+    let is_linked = |device: &DeviceId| identity.connections().id(device).is_some();
     while !member.trusted && is_linked(&leaving) && since.elapsed() < HAND_OVER_WAIT {
         let look = |replica: &Replica, _: &Access<'_, '_>| {
             replica.control().committed_state().voters().to_vec()

@@ -177,7 +177,7 @@ impl Trial {
     /// Looks whether somebody is still at the other end of the connection that is there. A second
     /// one in the name of the identity would replace it, so a stranger knocks.
     async fn live(&mut self, node: &Node, identity: &Identity, member: &Member) -> bool {
-        let Some((_, line)) = identity.links().get(&member.id).cloned() else { return false };
+        let Some(line) = identity.connections().transport(&member.id) else { return false };
         let Some(link) = line.link() else {
             self.step("connection", true, "open (browser)");
             self.answer.reachable = true;

@@ -163,7 +163,7 @@ async fn hand_over(identity: &Identity, old: DeviceId) -> Result<Facts, ApiError
     };
     for _ in 0..HANDOVER_ATTEMPTS {
         if Facts::of(identity).await?.voters.contains(&old) {
-            let (present, full) = (identity.links().keys().copied().collect(), [old].into());
+            let (present, full) = (identity.connections().devices(), [old].into());
             let (unheard, policy) = Default::default();
             identity.handle.command(Command::PlanVoters { present, full, unheard, policy }).await?;
         }

@@ -399,7 +399,7 @@ fn disowned(facts: &Facts) -> Option<State> {
 /// A peer holds changes that are not here yet.
 fn receiving(facts: &Facts) -> Option<State> {
     let is_heeded = |device| facts.members.get(device).is_some_and(|one| facts.keeps_copy(one));
-    let peers = facts.status.peers.iter().filter(|peer| peer.greeted && is_heeded(&peer.device));
+    let peers = facts.status.ready_peers().filter(|peer| is_heeded(&peer.device));
     let peer = peers.max_by_key(|peer| peer.ahead).filter(|peer| peer.ahead > 0)?;
     let name = facts.name(&peer.device);
     let action = match facts.is_connected(&peer.device) {

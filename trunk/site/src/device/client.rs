@@ -10,12 +10,11 @@ use rhizome_net::Link;
 use rhizome_node::identity::facts::{Facts, Member};
 use rhizome_node::{Identity, Node};
 use std::sync::Arc;
-use std::time::Duration;
-use tokio::time::{sleep, timeout};
+use std::time::{Duration, Instant};
+use tokio::time::timeout;
 
 /// How long to wait for a connection: the pod may have started for this command.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
-const CONNECT_POLL: Duration = Duration::from_millis(50);
 
 /// Enough for a full frame on a slow uplink. A dead connection fails much sooner.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(600);
@@ -142,19 +141,8 @@ fn choose(mut hosts: Vec<Member>, keys: &Keys, peer: Option<&str>) -> Result<Mem
 ///
 /// Fails if the peer is unreachable.
 pub async fn connect(identity: &Identity, host: &Member) -> Result<Link, ApiError> {
-    let link = || identity.link(&host.id).filter(|link| link.ended().is_none());
-    if link().is_none() {
-        identity.wake.notify_one();
-    }
-    let connected = async {
-        loop {
-            match link() {
-                Some(link) => return link,
-                None => sleep(CONNECT_POLL).await,
-            }
-        }
-    };
-    timeout(CONNECT_TIMEOUT, connected).await.map_err(|_| unreachable(host))
+    let deadline = Instant::now() + CONNECT_TIMEOUT;
+    identity.connections().link(host.id, deadline).await.map_err(|_| unreachable(host))
 }
 
 pub(super) async fn call(

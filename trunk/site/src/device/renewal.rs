@@ -63,9 +63,10 @@ pub(crate) async fn run(node: Node, identity: Arc<Identity>) {
             }
             // A host that reconnects may have been restored from a backup.
             let reconnected = async {
-                while connections(&identity, &keys).is_subset(&before)
-                    && pulse.changed().await.is_ok()
-                {}
+                let mut watch = identity.connections().watch();
+                while connections(&identity, &keys).is_subset(&before) {
+                    watch.changed().await;
+                }
             };
             let has_notice = keys.iter().any(|key| staleness::finding(&node, key).is_some());
             let wait = if has_notice { pause } else { CHECK_INTERVAL };
@@ -83,7 +84,7 @@ pub(crate) async fn run(node: Node, identity: Arc<Identity>) {
 /// The numbers of the current connections to the sites' hosts.
 fn connections(identity: &Identity, keys: &[SiteKey]) -> BTreeSet<u64> {
     let hosts = keys.iter().filter_map(|key| key.host.parse::<DeviceId>().ok());
-    hosts.filter_map(|host| identity.links().get(&host).map(|(number, _)| *number)).collect()
+    hosts.filter_map(|host| identity.connections().id(&host)).collect()
 }
 
 async fn renew(node: &Node, identity: &Arc<Identity>, name: &str) -> Result<(), ApiError> {

@@ -80,15 +80,16 @@ struct Client {
 
 impl Client {
     async fn run(mut self, identity: Weak<Identity>, host: DeviceId) {
-        let started = Instant::now();
         while self.filter.has_changed().is_ok() {
-            if let Some(link) = identity.upgrade().and_then(|identity| identity.link(&host)) {
+            let Some(identity) = identity.upgrade() else { return };
+            let deadline = Instant::now() + CONNECT_TIMEOUT;
+            let link = identity.connections().link(host, deadline.into()).await;
+            drop(identity);
+            if let (Ok(link), Ok(_)) = (link, self.filter.has_changed()) {
                 // A host without the relay closes the stream.
                 self.relay(&link).await;
-                self.ready = None;
-            } else if started.elapsed() >= CONNECT_TIMEOUT {
-                self.ready = None;
             }
+            self.ready = None;
             sleep(RETRY).await;
         }
     }

@@ -104,6 +104,7 @@ impl Actor {
     pub(super) fn begin_anew(&mut self) {
         for (device, line) in std::mem::take(&mut self.peers) {
             let reason = CloseReason::Anew;
+            self.tracker.close(&device, line.connection);
             self.notify(Notice::Close(device, line.connection, reason, line.sender));
         }
         self.notify(Notice::Repeat);

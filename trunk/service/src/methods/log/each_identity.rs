@@ -82,7 +82,7 @@ where
     let found = look(node.open(home)?).await;
     if !was_open {
         // Whoever connects at this moment comes back. It is not left half closed by who hangs up.
-        let _ = node.close_if(id, |identity| identity.links().is_empty());
+        let _ = node.close_if(id, |identity| identity.connections().is_empty());
     }
     found
 }
