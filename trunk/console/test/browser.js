@@ -90,7 +90,7 @@ export class Tab extends View {
 
   /** The page. It matches nothing while a dialog covers it, so actions wait for that to close. */
   get root() {
-    return this.page.locator('xpath=id("app")[not(//dialog[@open])]');
+    return this.page.locator('xpath=id("app")[not(//dialog)]');
   }
 
   /** The dialog with this title. Actions in it wait until it is open and topmost. */
@@ -99,14 +99,15 @@ export class Tab extends View {
   }
 
   async go(screen) {
-    await this.page.locator('dialog').first().waitFor({ state: 'detached' });
-    const link = this.root
-      .getByRole('navigation', { name: /^(Main|More)$/ })
-      .getByRole('link', { name: new RegExp(`^${screen}[ \\d]*$`) });
+    const linkIn = ({ root }) =>
+      root
+        .getByRole('navigation', { name: /^(Main|More)$/ })
+        .getByRole('link', { name: new RegExp(`^${screen}[ \\d]*$`) });
     await this.root.getByRole('navigation', { name: 'Main' }).waitFor();
-    if (!(await link.count()) && this.look.viewport === PHONE) await this.click('More');
-    if (!(await link.count())) await this.root.getByRole('navigation').getByText('Manage').click();
-    await link.click();
+    const isInMore = this.look.viewport === PHONE && !(await linkIn(this).count());
+    const menu = isInMore ? await this.openDialog('More') : this;
+    if (!(await linkIn(menu).count())) await menu.root.getByRole('navigation').getByText('Manage').click();
+    await linkIn(menu).click();
     await this.page
       .getByRole('main')
       .and(this.page.getByLabel(screen, { exact: true }))

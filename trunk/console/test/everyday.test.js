@@ -140,7 +140,7 @@ async function keepDraftAndTheme({ tab, pod }) {
   await pod.run('data', 'set', 'plants/fern', 'name=Fern', 'room=hall', 'pot=clay');
   await visit(tab, '#/data?collection=plants');
   const openFern = () => tab.root.locator('tbody tr').click();
-  const form = tab.dialog('Fern');
+  const form = tab.dialog(/^(Fern|Tree fern)$/);
   await openFern();
   await form.fill({ name: 'Tree fern' });
   await form.click('Remove field pot');
