@@ -1,7 +1,7 @@
 //! Real pods on loopback: what `design.md` promises, shown from outside.
 //!
 //! One file per promise. Where a process must die, the pods are processes of the `rhizome` binary
-//! (`cargo build -p rhizome-cli` first; `cargo verify it` does); elsewhere some run in here. With
+//! (`cargo verify test it FILTER` builds it first); elsewhere some run in here. With
 //! `RHIZOME_LONG=1` the same tests do more of the same.
 #![expect(clippy::disallowed_methods, reason = "tests own processes, files and the clock")]
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on says so")]
@@ -38,6 +38,7 @@ mod journeys;
 mod keys;
 mod kill9;
 mod lan;
+mod late_hello;
 #[cfg(target_os = "linux")]
 mod left_behind;
 #[cfg(target_os = "linux")]

@@ -43,9 +43,14 @@ async fn restored_from_backup(world: &World, bens_program: Option<PathBuf>) -> S
     admit(&laptop, &ben);
     let (file, words) = (world.dir().join("backup.car"), words_flag(world, &laptop).await);
     let backup = run(&laptop, &format!("backup create {}", file.display()));
-    let cleo = late_member(world, &laptop, &mut ben).await;
+    let mut cleo = late_member(world, &laptop, &mut ben).await;
     tokio::join!(laptop.stop(), cloud.stop());
-    let ana = empty(world, "new").await;
+    let mut ana = world.node("new").await;
+    // Several dials to the lost host must time out. `continued_on_phone` keeps the default.
+    for node in [&mut ana, &mut ben, &mut cleo] {
+        node.set_timing("dial_ms=3000");
+    }
+    ana.start().await;
     run(&ana, &format!("backup restore {} {words} --offline --retire Ana", file.display()));
     run(&ana, &format!("space restore {}", backup["spaces"][0].as_str().unwrap()));
     Survivors { ana, ben, cleo }
