@@ -84,9 +84,18 @@ fn invite(owner: &Node, flags: &str) -> String {
     answer["link"].as_str().unwrap().to_owned()
 }
 
+/// Admits `newcomer` to Trip, and waits until both have the same members and documents.
 #[track_caller]
 pub fn admit(owner: &Node, newcomer: &Node) -> Json {
-    run(newcomer, &format!("space join {}", invite(owner, "")))
+    let joined = run(newcomer, &format!("space join {}", invite(owner, "")));
+    let line = format!("data hash --space {}", joined["id"].as_str().unwrap());
+    let agree = async || {
+        let [ours, theirs] = [owner, newcomer].map(|node| attempt(node, &line));
+        (ours.is_ok() && ours == theirs).then_some(()).ok_or(format!("{ours:?}, {theirs:?}"))
+    };
+    let barrier = until("set-up has reached both members", PATIENCE, agree);
+    block_in_place(|| tokio::runtime::Handle::current().block_on(barrier));
+    joined
 }
 
 pub async fn empty(world: &World, name: &str) -> Node {

@@ -1,6 +1,8 @@
 //! What the tests share: pods, their cables, their socket, and what people do with them.
 
+mod barrier;
 mod client;
+mod delays;
 mod dice;
 pub mod folder;
 pub mod minio;

@@ -1,5 +1,6 @@
 //! What people do with pods: create an identity, link a device, add a host, write, compare.
 
+use super::barrier::{barrier, host_barrier};
 use super::client::Events;
 use super::world::{Node, PATIENCE, World, until};
 use rhizome_api::admin::InviteRequest;
@@ -193,15 +194,19 @@ pub async fn three_that_order(world: &World) -> (Node, Node, Node) {
     link(&laptop, &desk, DeviceKind::Desktop).await;
     add_peer(&laptop, &cloud).await;
     laptop.ordered_by(&["cloud", "desk", "laptop"]).await;
+    barrier(&[&laptop, &desk]).await;
     (laptop, desk, cloud)
 }
 
 /// Links `newcomer` to the identity of `trusted`, as two people with two screens would.
+/// Ends with a [`barrier`].
 pub async fn link(trusted: &Node, newcomer: &Node, kind: DeviceKind) -> JoinAnswer {
-    try_link(trusted, newcomer, kind).await.unwrap()
+    let joined = try_link(trusted, newcomer, kind).await.unwrap();
+    barrier(&[trusted, newcomer]).await;
+    joined
 }
 
-/// The same, with what the newcomer is told in the end.
+/// The same without the barrier. Returns the newcomer's result.
 pub async fn try_link(
     trusted: &Node,
     newcomer: &Node,
@@ -261,10 +266,12 @@ pub async fn begin_join(
     newcomer.client.stream::<DeviceJoin>(&request).await
 }
 
-/// Makes `cloud` a cloud peer of the identity of `node`.
+/// Makes `cloud` a cloud peer of the identity of `node`. Ends with a [`host_barrier`].
 pub async fn add_peer(node: &Node, cloud: &Node) -> AddAnswer {
     let invite = cloud.ask::<InviteCreate>(&InviteRequest::default()).await;
-    node.ask::<PeerAdd>(&AddRequest { address: invite.url }).await
+    let added = node.ask::<PeerAdd>(&AddRequest { address: invite.url }).await;
+    host_barrier(node, &added.peer.device.id).await;
+    added
 }
 
 /// Waits until all hold the same, pending changes included, and says what.

@@ -4,6 +4,7 @@
 //! A world whose test failed keeps its folder; one whose pods panicked fails its test.
 
 use super::client::{Client, Events};
+use super::delays::packet_delay;
 use super::small_disk::SmallDisk;
 use rhizome_api::{ApiError, Empty, Method, PodPing, PodStop, socket_path};
 use rhizome_net::Cable;
@@ -69,6 +70,7 @@ impl World {
         let listen = free_port();
         let near = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
         let cable = Cable::lay(near, listen).await.unwrap();
+        cable.delay(packet_delay(name));
         let dir = self.dir().join(name);
         let client = Client { socket: socket_path(&dir) };
         let log = self.dir().join(format!("{name}.log"));
@@ -76,7 +78,22 @@ impl World {
         let running = Running::No;
         let (inside, program) = (None, None);
         let (host, lan) = (false, false);
-        Node { name, dir, log, listen, cable, host, lan, inside, filter, program, client, running }
+        let timing = std::env::var("RHIZOME_TIMING").into_iter().collect();
+        Node {
+            timing,
+            name,
+            dir,
+            log,
+            listen,
+            cable,
+            host,
+            lan,
+            inside,
+            filter,
+            program,
+            client,
+            running,
+        }
     }
 
     /// A pod that listens to the whole local network and tells no address of itself.
@@ -150,11 +167,17 @@ pub struct Node {
     pub client: Client,
     host: bool,
     lan: bool,
+    timing: Vec<String>,
     inside: Option<Arc<SmallDisk>>,
     running: Running,
 }
 
 impl Node {
+    /// Overrides timers, as in `lost_voter_ms=2000`, from the next start of its process on.
+    pub fn set_timing(&mut self, values: &str) {
+        self.timing.push(values.to_owned());
+    }
+
     /// Listens at another port from the next start on, at every address of this machine.
     pub fn moves(&mut self) {
         self.listen = SocketAddr::from((Ipv4Addr::UNSPECIFIED, free_port().port()));
@@ -203,10 +226,14 @@ impl Node {
 
     /// The pod's binary, in the mount namespace of its disk.
     fn bare_command(&self) -> Command {
-        match &self.inside {
+        let mut command = match &self.inside {
             None => Command::new(self.program()),
             Some(disk) => disk.command(&self.program()),
+        };
+        if !self.timing.is_empty() {
+            command.env("RHIZOME_TIMING", self.timing.join(","));
         }
+        command
     }
 
     fn program(&self) -> PathBuf {
@@ -347,7 +374,7 @@ pub fn binary() -> PathBuf {
     let test = std::env::current_exe().unwrap();
     let binary = test.parent().unwrap().parent().unwrap().join("rhizome");
     let binary = binary.with_extension(std::env::consts::EXE_EXTENSION);
-    assert!(binary.exists(), "no {}: cargo build -p rhizome-cli", binary.display());
+    assert!(binary.exists(), "no {}: run `cargo build`", binary.display());
     binary
 }
 
