@@ -63,7 +63,6 @@ use crate::peers::last_seen::Missed;
 use crate::quota::Quota;
 use rhizome_home::IdentityHome;
 use rhizome_identity::{DeviceId, IdentityId};
-use rhizome_net::Link;
 use rhizome_replica::{Alarm, Evidence};
 use rhizome_store::{Report, StoreFolder};
 use std::collections::BTreeMap;
@@ -157,18 +156,6 @@ impl Identity {
 
     pub(crate) fn tasks(&self) -> crate::Tasks {
         self.handle.tasks.clone()
-    }
-
-    /// The link to the pod of a device, if there is one.
-    #[must_use]
-    pub fn link(&self, device: &DeviceId) -> Option<Link> {
-        self.links().get(device).and_then(|(_, line)| line.link().cloned())
-    }
-
-    /// The links to all pods that are connected.
-    #[must_use]
-    pub fn pod_links(&self) -> Vec<Link> {
-        self.links().values().filter_map(|(_, line)| line.link().cloned()).collect()
     }
 
     /// Locks the table of connections. Prefer [`Self::connections`], which knows which are ready.

@@ -74,6 +74,18 @@ impl Identity {
     pub const fn connections(&self) -> Connections<'_> {
         Connections { identity: self }
     }
+
+    /// The QUIC connection to a device, with or without its hello.
+    #[must_use]
+    pub fn link(&self, device: &DeviceId) -> Option<Link> {
+        self.links().get(device).and_then(|(_, connection)| connection.link().cloned())
+    }
+
+    /// All QUIC connections, with or without their hellos.
+    #[must_use]
+    pub fn pod_links(&self) -> Vec<Link> {
+        self.links().values().filter_map(|(_, connection)| connection.link().cloned()).collect()
+    }
 }
 
 /// Readiness, for callers that send requests or draw conclusions from responses.
