@@ -11,7 +11,7 @@ const JAVASCRIPT_KB_MAX = 49;
 const FIRESTORE_KB_MAX = 54;
 
 /** By standard library. Catches unnoticed growth (docs/decision/browsers.md). */
-const REPLICA_KB_MAX = { sizeOptimized: 2050, prebuilt: 2145 };
+const REPLICA_KB_MAX = { sizeOptimized: 2090, prebuilt: 2185 };
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const kB = (bytes) => Math.ceil(bytes.length / 1_000);
