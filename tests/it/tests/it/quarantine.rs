@@ -212,7 +212,8 @@ async fn discard(tablet: &Node, laptop: &Node, todos: &Entry) {
     let request = DiscardRequest { up_to: Some(planned.entry.up_to), dry_run: false, ..plan };
     assert!(tablet.ask::<QuarantineDiscard>(&request).await.done);
     tablet.settle(Durability::Committed).await;
-    let unknown = ShowRequest { id: "zz".into(), limit: None };
+    // Ids are random base32, which has no zero.
+    let unknown = ShowRequest { id: "00".into(), limit: None };
     let refused = laptop.client.ask::<QuarantineShow>(&unknown).await.unwrap_err();
     assert_eq!(refused.id, Problem::UNKNOWN_NAME.id);
 }
