@@ -2,8 +2,8 @@
 
 use crate::support::folder::corrupt_largest_block;
 use crate::support::{
-    Dice, Node, PATIENCE, World, add_peer, agree, export, household, link, three_that_order,
-    try_link, until,
+    Dice, Node, PATIENCE, World, add_peer, add_peer_unsettled, agree, export, household, link,
+    three_that_order, try_link, until,
 };
 use rhizome_api::admin::InviteRequest;
 use rhizome_api::cluster::ReformRequest;
@@ -294,7 +294,7 @@ async fn what_came_after_a_backup_comes_back(host: Host) {
         assert!(other.ask::<ClusterReform>(&request).await.done);
         other.commit("notes/meanwhile", json!({ "n": 4 })).await;
         cloud.start().await;
-        add_peer(&other, &cloud).await;
+        add_peer_unsettled(&other, &cloud).await;
     } else if host == Host::Returns {
         other.set("notes/meanwhile", json!({ "n": 4 })).await;
         cloud.start().await;
@@ -515,7 +515,7 @@ async fn add_peer_without_sync(laptop: &Node, cloud: &Node) {
         cloud.ask::<TenantList>(&Empty {}).await.tenants.pop().ok_or("no tenant".to_owned())
     });
     tokio::select! {
-        _ = add_peer(laptop, cloud) => panic!("the sync connection was established"),
+        _ = add_peer_unsettled(laptop, cloud) => panic!("the sync connection was established"),
         _ = enrolled => cloud.cable.cut(),
     }
     cloud.cable.delay(Duration::ZERO);

@@ -3,8 +3,8 @@
 use crate::quota::limit;
 use crate::recover::{back_up, restore, restore_file, try_restore};
 use crate::support::{
-    Node, PATIENCE, World, add_peer, household, laptop_and_phone, link, random, rhizome, try_link,
-    until,
+    Node, PATIENCE, World, add_peer, add_peer_unsettled, household, laptop_and_phone, link, random,
+    rhizome, try_link, until,
 };
 use rhizome_api::device::LostRequest;
 use rhizome_api::import::ApplyRequest;
@@ -76,7 +76,7 @@ async fn a_host_that_came_after_the_backup_is_told_for_what_it_is() {
         let refused = try_restore(&other, &cloud, &words, &[]).await.unwrap_err();
         assert!(refused.hint.as_ref().is_some_and(|hint| hint.contains(helps)), "{refused:?}");
         if !forgets {
-            add_peer(&other, &cloud).await;
+            add_peer_unsettled(&other, &cloud).await;
             sets_something_aside(&other).await;
         }
     }

@@ -1,7 +1,9 @@
 //! The only device that orders is wiped: the laptop goes on, the phone follows, and a device that
 //! had gone further comes back late and loses nothing.
 
-use crate::support::{Node, PATIENCE, World, add_peer, agree, household, link, until};
+use crate::support::{
+    Node, PATIENCE, World, add_peer, add_peer_unsettled, agree, household, link, until,
+};
 use rhizome_api::cluster::ReformRequest;
 use rhizome_api::device::{AwayRequest, KeepRequest, LostRequest};
 use rhizome_api::recovery::TestRequest;
@@ -210,7 +212,7 @@ async fn a_reform_that_a_cloud_peer_could_not_follow_is_refused_and_never_called
 
     // The phone has not heard of this one.
     phone.start().await;
-    add_peer(&phone, &other).await;
+    add_peer_unsettled(&phone, &other).await;
     hears_of_more(&phone).await;
     let refused = phone.client.ask::<ClusterReform>(&by_the_phone(&words)).await.unwrap_err();
     assert_eq!(

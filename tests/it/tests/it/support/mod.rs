@@ -13,8 +13,8 @@ mod world;
 pub use client::Client;
 pub use dice::Dice;
 pub use people::{
-    add_peer, agree, begin_join, export, household, laptop_and_phone, link, lone_laptop, show_code,
-    three_that_order, try_link,
+    add_peer, add_peer_unsettled, agree, begin_join, export, household, laptop_and_phone, link,
+    lone_laptop, show_code, three_that_order, try_link,
 };
 pub use small_disk::SmallDisk;
 pub use world::{Node, PATIENCE, World, binary, is_long, rhizome, until};

@@ -268,10 +268,15 @@ pub async fn begin_join(
 
 /// Makes `cloud` a cloud peer of the identity of `node`. Ends with a [`host_barrier`].
 pub async fn add_peer(node: &Node, cloud: &Node) -> AddAnswer {
-    let invite = cloud.ask::<InviteCreate>(&InviteRequest::default()).await;
-    let added = node.ask::<PeerAdd>(&AddRequest { address: invite.url }).await;
+    let added = add_peer_unsettled(node, cloud).await;
     host_barrier(node, &added.peer.device.id).await;
     added
+}
+
+/// The same without the barrier, for a pod and a host that are not expected to agree.
+pub async fn add_peer_unsettled(node: &Node, cloud: &Node) -> AddAnswer {
+    let invite = cloud.ask::<InviteCreate>(&InviteRequest::default()).await;
+    node.ask::<PeerAdd>(&AddRequest { address: invite.url }).await
 }
 
 /// Waits until all hold the same, pending changes included, and says what.
