@@ -77,8 +77,6 @@ pub struct Limits {
     pub deletions_max: u64,
     /// More deletions than this in the period are held if they are at least half of the files.
     pub deletions_of_half_max: u64,
-    /// No changes are saved once the identity has so many versions and tombstones.
-    pub versions_max: u64,
     /// The most files that a round transfers in each direction. More need fewer commits and syncs.
     pub batch_files_max: usize,
     /// A round starts no further transfer in a direction after so many bytes.
@@ -101,7 +99,6 @@ impl Default for Limits {
             deletion_window_ms: 10 * MINUTE_MS,
             deletions_max: 1000,
             deletions_of_half_max: 20,
-            versions_max: 250_000,
             batch_files_max: 1000,
             batch_bytes_max: 64 << 20,
         }

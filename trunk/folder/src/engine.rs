@@ -160,13 +160,10 @@ impl Engine {
         let state = self.state.take();
         let marker = disk.marker()?.ok_or(Pause::MarkerMissing)?;
         let state = state.filter(|state| state.marker() == marker);
-        let versions = match store.status()? {
-            Status::Ready { versions } => versions,
-            Status::Paused(pause) => {
-                self.state = state;
-                return Err(pause);
-            }
-        };
+        if let Status::Paused(pause) = store.status()? {
+            self.state = state;
+            return Err(pause);
+        }
         let Self { config, ids, requests, .. } = self;
         let mut state = match state.filter(|_| marker.folder == config.folder) {
             Some(state) => state,
@@ -175,21 +172,9 @@ impl Engine {
                 State::load(config, marker, disk, store, ids)?
             }
         };
-        let (done, room) =
-            (Default::default(), config.limits.versions_max.saturating_sub(versions));
-        let round = Round {
-            config,
-            ids,
-            requests,
-            state: &mut state,
-            disk,
-            store,
-            observer,
-            now_ms,
-            room,
-            done,
-            is_at_limit: false,
-        };
+        let done = Default::default();
+        let round =
+            Round { config, ids, requests, state: &mut state, disk, store, observer, now_ms, done };
         let report = round.run()?;
         self.state = Some(state);
         Ok(report)

@@ -96,9 +96,6 @@ pub enum Pause {
     /// This device no longer belongs to the identity or space.
     #[error("this device was removed from the identity or space")]
     Removed,
-    /// The limit on versions is reached. Deletions and incoming changes still apply.
-    #[error("cannot save changes: the limit of {0} file versions is reached")]
-    VersionLimit(u64),
     /// The replica cannot be read or written.
     #[error("cannot access the folder's versions: {0}")]
     Store(String),

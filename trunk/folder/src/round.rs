@@ -12,7 +12,7 @@ mod save;
 pub(crate) mod scan;
 
 use crate::agreed::Entry;
-use crate::config::{Config, MINUTE_MS};
+use crate::config::Config;
 use crate::disk::Disk;
 use crate::engine::Decision;
 use crate::heads::Summary;
@@ -71,10 +71,6 @@ pub(crate) struct Round<'a> {
     pub store: &'a mut dyn Store,
     pub observer: &'a mut dyn Observer,
     pub now_ms: u64,
-    /// How many more versions may be saved.
-    pub room: u64,
-    /// Whether a change was left unsaved because of that.
-    pub is_at_limit: bool,
     pub done: Done,
 }
 
@@ -103,8 +99,6 @@ impl Round<'_> {
         report.to_write += contests;
         report.to_save += u64::from(is_cut_short || self.requests.has_scans());
         report.done = self.done;
-        let limit = Pause::VersionLimit(self.config.limits.versions_max);
-        report.pause = self.is_at_limit.then_some(limit);
         let has_work = is_cut_short || contests > 0 || self.requests.has_scans();
         report.next_ms = if has_work { self.now_ms } else { self.deadline_ms().max(self.now_ms) };
         Ok(report)
@@ -115,13 +109,8 @@ impl Round<'_> {
         if !queue.ready.is_empty() || !queue.arriving.is_empty() {
             return self.now_ms;
         }
-        let soonest_save_ms = if self.is_at_limit {
-            self.now_ms + MINUTE_MS
-        } else if self.awaits_rules() {
-            self.now_ms + self.config.limits.quiet_ms
-        } else {
-            0
-        };
+        let soonest_save_ms =
+            if self.awaits_rules() { self.now_ms + self.config.limits.quiet_ms } else { 0 };
         let changed = trees.local.changed.values().map(|it| it.ready_ms.max(soonest_save_ms));
         // A deletion that is due and still here waits for a decision or for one of the changes.
         let missing = trees.local.missing().values();

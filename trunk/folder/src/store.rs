@@ -120,11 +120,7 @@ pub trait Store {
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub enum Status {
     /// It can.
-    Ready {
-        /// The versions and tombstones that count towards the identity's limit. An estimate is
-        /// enough.
-        versions: u64,
-    },
+    Ready,
     /// It cannot, usually because of [`Pause::Incomplete`] or [`Pause::Removed`].
     Paused(Pause),
 }

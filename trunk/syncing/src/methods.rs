@@ -209,10 +209,8 @@ async fn running(node: &Node, known: &Known) -> Result<Arc<Worker>, ApiError> {
     let message = format!("the folder {} is paused", entry.name);
     let (message, hint) = match view.obstacle(entry) {
         _ if entry.paused => (message, format!("rhizome folder resume {}", known.argument())),
-        Some(obstacle) if !view.can_delete() => {
-            (format!("{message}: {}", obstacle.reason), obstacle.hint)
-        }
-        _ => return Ok(worker),
+        Some(obstacle) => (format!("{message}: {}", obstacle.reason), obstacle.hint),
+        None => return Ok(worker),
     };
     Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
 }

@@ -19,17 +19,14 @@ use rhizome_folder::{Change, Lookup, Status, Store, StoreError, Update};
 use rhizome_handlers::files::{Stored, Versions, Writer};
 use rhizome_handlers::write::Wait;
 use rhizome_home::blocking::lock;
-use rhizome_log::scan_prefix;
 use rhizome_node::Identity;
-use rhizome_node::api_error::{self, with_causes};
+use rhizome_node::api_error::with_causes;
 use rhizome_node::listeners::changes::Changes;
-use rhizome_request::walk::{Walk, prefix};
+use rhizome_request::walk::Walk;
 use rhizome_schema::{DocPath, Fields};
 use std::collections::BTreeSet;
 use std::io::Read;
-use std::ops::ControlFlow;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
 use tokio::runtime;
 use tokio::sync::Notify;
 use uploads::Uploads;
@@ -38,10 +35,6 @@ use uploads::Uploads;
 const FILE_BYTES_MAX: u64 = 50_000_000_000;
 
 const _: () = assert!(blocks_of(FILE_BYTES_MAX) <= rhizome_replica::PIN_BLOCKS_MAX as u64);
-
-/// While versions are being added, the replica's total is counted again after this long, to
-/// include those of other folders.
-const RECOUNT_AFTER: Duration = Duration::from_secs(60);
 
 /// The versions of one folder in an identity or a space.
 pub(crate) struct PodStore {
@@ -52,7 +45,6 @@ pub(crate) struct PodStore {
     contents: Contents,
     uploads: Uploads,
     condition: Condition,
-    count: Option<Count>,
     /// The version documents that have conflicts to dismiss.
     contested: BTreeSet<VersionId>,
     conflict_copies: ConflictCopies,
@@ -60,13 +52,6 @@ pub(crate) struct PodStore {
 
 /// The current versions that have a conflict name. Clones share the set.
 pub(crate) type ConflictCopies = Arc<Mutex<BTreeSet<VersionId>>>;
-
-/// An estimate of the replica's version documents.
-struct Count {
-    counted: u64,
-    at: Instant,
-    added: u64,
-}
 
 impl PodStore {
     /// `wake` is notified whenever a version changes.
@@ -81,7 +66,6 @@ impl PodStore {
             contents: Contents::new(Arc::clone(&replica), runtime.clone()),
             uploads: Uploads::new(Arc::clone(&replica), runtime.clone()),
             condition: Condition::default(),
-            count: None,
             contested: BTreeSet::new(),
             conflict_copies: ConflictCopies::default(),
             replica,
@@ -100,22 +84,6 @@ impl PodStore {
 
     fn versions(&self) -> Versions<'_> {
         Versions::new(&*self.replica, self.folder)
-    }
-
-    fn count_versions(&mut self) -> Result<u64, ApiError> {
-        let is_fresh = |count: &&Count| count.added == 0 || count.at.elapsed() < RECOUNT_AFTER;
-        if let Some(count) = self.count.as_ref().filter(is_fresh) {
-            return Ok(count.counted + count.added);
-        }
-        let mut counted = 0;
-        let rows = prefix(APP, None);
-        let scanned = scan_prefix(self.replica.handle.index(), &rows, false, &mut |_, _| {
-            counted += 1;
-            ControlFlow::Continue(())
-        });
-        scanned.map_err(|error| api_error::index(&error))?;
-        self.count = Some(Count { counted, at: Instant::now(), added: 0 });
-        Ok(counted)
     }
 
     /// Racing devices write one resolution with different times and device names.
@@ -141,11 +109,7 @@ impl Store for PodStore {
         self.condition = condition.map_err(|error| unavailable(&error))?;
         // Contents of the last round that no commit followed would otherwise block collection.
         self.uploads.finish()?;
-        if let Some(pause) = &self.condition.pause {
-            return Ok(Status::Paused(pause.clone()));
-        }
-        let versions = self.count_versions().map_err(|error| unavailable(&error))?;
-        Ok(Status::Ready { versions })
+        Ok(self.condition.pause.clone().map_or(Status::Ready, Status::Paused))
     }
 
     fn current(&mut self, visit: &mut dyn FnMut(Update)) -> Result<(), StoreError> {
@@ -181,10 +145,6 @@ impl Store for PodStore {
             }
             let fields = document.as_ref().map(|document| &*document.fields);
             updates.extend(update_of(&path, fields, &mut lock(&self.conflict_copies)));
-        }
-        if let Some(count) = &mut self.count {
-            let is_new = |it: &&Update| matches!(it, Update::Version(it) if it.is_current());
-            count.added += updates.iter().filter(is_new).count() as u64;
         }
         if let Err(error) = self.dismiss_conflicts() {
             tracing::warn!(%error, "cannot dismiss the conflicts of file versions");

@@ -162,10 +162,6 @@ impl Round<'_> {
         if self.config.read_only {
             return Err(Failure::Skip(Reason::ReadOnly));
         }
-        if self.room == 0 {
-            self.is_at_limit = true;
-            return Err(Failure::Cancelled);
-        }
         let mut limits = self.config.limits;
         // Saving a note stores only the edit, and editors save every few seconds all day.
         if self.config.notes && crate::notes::may_be_note(path, changed.found.stamp.size) {
@@ -244,7 +240,6 @@ impl Round<'_> {
             self.state.trees.local.remove_missing(from);
             self.state.queue.wake_around(from);
         }
-        self.room -= 1;
         let racy = racy_until_ms(found.stamp, self.now_ms, limits).is_some();
         let mut entry = Entry::new(Summary::of(&version), found, racy);
         if let Some(old) = &old {

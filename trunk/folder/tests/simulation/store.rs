@@ -30,9 +30,7 @@ impl Store for Handle<'_> {
         if world.devices[self.device].incomplete {
             return Ok(Status::Paused(Pause::Incomplete));
         }
-        Ok(Status::Ready {
-            versions: world.network.replicas[self.device].versions().count() as u64,
-        })
+        Ok(Status::Ready)
     }
 
     fn current(&mut self, visit: &mut dyn FnMut(Update)) -> Result<(), StoreError> {

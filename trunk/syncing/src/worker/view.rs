@@ -70,12 +70,6 @@ impl View {
         self.blocked.clone().or_else(paused).filter(|_| !entry.paused)
     }
 
-    /// Whether rounds apply deletions, which they also do at the version limit.
-    pub fn can_delete(&self) -> bool {
-        let is_running = |it: &Report| matches!(it.pause, None | Some(Pause::VersionLimit(_)));
-        self.is_current && self.report.as_ref().is_some_and(is_running)
-    }
-
     /// Whether the last round left nothing to do.
     pub fn is_settled(&self) -> bool {
         self.is_current && self.report.as_ref().is_some_and(Report::is_settled)
@@ -101,7 +95,6 @@ impl Blocked {
             Pause::Disk(_) => format!("check the permissions and free space of {}", word(&dir)),
             Pause::Incomplete => "bring another device or the cloud peer online".to_owned(),
             Pause::Removed => entry.remove_command(),
-            Pause::VersionLimit(_) => "sync further files in a space: rhizome space create".into(),
             Pause::Store(_) => "rhizome doctor".to_owned(),
         };
         Self { reason: pause.to_string(), hint, is_transient: *pause == Pause::Incomplete }

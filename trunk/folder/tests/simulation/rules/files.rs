@@ -4,7 +4,7 @@ use super::{DESK, LAPTOP, Rig, path};
 use crate::network::HOST;
 use crate::oracle::contents;
 use rhizome_files::{Digest, FileId, Kind, Version, VersionId};
-use rhizome_folder::{Change, IGNORE_FILE, Observer, Pause, Reason};
+use rhizome_folder::{Change, IGNORE_FILE, Observer, Reason};
 use std::cell::Cell;
 
 #[test]
@@ -291,15 +291,17 @@ fn an_edit_replaces_what_was_on_the_disk_and_not_what_the_pod_received() {
 }
 
 #[test]
-fn at_the_version_limit_only_saving_stops() {
+fn ended_versions_stop_neither_saving_nor_receiving() {
     let mut rig = Rig::with(["a", "b"]);
-    rig.configure(LAPTOP, |config| config.limits.versions_max = 2);
+    for round in 0..3 {
+        rig.write(LAPTOP, "b", &[10 + round]);
+        rig.sync();
+    }
     rig.write(LAPTOP, "new", &[5]);
     rig.write(DESK, "a", &[6]);
     let [report, _] = rig.sync();
-    assert_eq!(report.pause, Some(Pause::VersionLimit(2)));
-    assert!(report.next_ms > rig.world.borrow().now_ms);
-    assert_eq!((rig.read(LAPTOP, "a"), rig.read(DESK, "new")), (Some(vec![6]), None));
+    assert_eq!(report.pause, None);
+    assert_eq!((rig.read(LAPTOP, "a"), rig.read(DESK, "new")), (Some(vec![6]), Some(vec![5])));
 }
 
 /// Cancels a round after so many checks.
