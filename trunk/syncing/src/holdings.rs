@@ -7,8 +7,9 @@ use crate::worker::Blocked;
 use rhizome_api::folder::Phase;
 use rhizome_api::format::counted;
 use rhizome_api::status::Finding;
-use rhizome_api::{ApiError, word};
+use rhizome_api::{ApiError, DeviceKind, word};
 use rhizome_node::holdings::{Backup, Copies, Holding};
+use rhizome_node::identity::facts::Facts;
 use rhizome_node::{Identity, Node};
 use std::sync::Arc;
 
@@ -43,10 +44,24 @@ pub(crate) async fn list(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Ho
         };
         Holding::new(FOLDER, format!("{space_id}/{id}"), name, copies, backup)
     };
-    let with_findings = |one: &Known| {
-        holding(one).with_findings(findings(node, one)).with_findings(second_vault(one, &known))
-    };
-    Ok(known.iter().map(with_findings).collect())
+    let mut holdings = Vec::with_capacity(known.len());
+    for one in &known {
+        let full_host = Box::pin(full_host(one)).await;
+        let others = full_host.into_iter().chain(second_vault(one, &known));
+        holdings.push(holding(one).with_findings(findings(node, one)).with_findings(others));
+    }
+    Ok(holdings)
+}
+
+/// A full host stops no saving, so nothing in the folder's own state shows that a copy is lacking.
+async fn full_host(known: &Known) -> Option<Finding> {
+    let replica = known.replica.as_ref().filter(|_| known.entry.is_some())?;
+    let facts = Facts::of(replica).await.ok()?;
+    let host = facts.others().find(|it| it.kind == DeviceKind::CloudPeer && facts.is_full(it))?;
+    let detail =
+        format!("{}: {} is full, so new files have no copy there", known.label(), host.name);
+    let action = format!("ask for a larger quota, or: rhizome folder expire {}", known.argument());
+    Some(Finding::warning(FOLDER, detail, action))
 }
 
 /// What keeps this device's directory from being in sync.

@@ -183,7 +183,7 @@ impl Store for PodStore {
         contents: &mut dyn Read,
     ) -> Result<BlobRef, StoreError> {
         self.replica.file_cache().note_stored(size);
-        self.uploads.write(size, contents, &self.condition)
+        self.uploads.write(size, contents)
     }
 
     fn commit(&mut self, changes: &[Change], now_ms: u64) -> Result<(), StoreError> {

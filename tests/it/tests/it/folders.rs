@@ -7,6 +7,7 @@ mod conflicts;
 mod crashes;
 mod editors;
 mod expiry;
+mod full_host;
 pub mod harness;
 mod hazards;
 mod notes;

@@ -3,7 +3,7 @@
 use rhizome_api::ApiError;
 use rhizome_engine::device_name;
 use rhizome_folder::Pause;
-use rhizome_identity::{DeviceId, Role};
+use rhizome_identity::Role;
 use rhizome_node::Identity;
 use rhizome_replica::Replica;
 
@@ -16,29 +16,18 @@ pub(crate) struct Condition {
     pub device: String,
     /// Whether this member is a reader of the space.
     pub is_read_only: bool,
-    /// The smallest quota of its hosts, in bytes.
-    pub quota: Option<u64>,
-    /// Whether a host is full. Only uploads stop then, because deletions are what frees it.
-    pub is_quota_full: bool,
 }
 
 impl Condition {
     pub async fn of(replica: &Identity) -> Result<Self, ApiError> {
-        let (mut condition, hosts) = replica.handle.look(|it, _| Self::inside(it)).await?;
+        let mut condition = replica.handle.look(|it, _| Self::inside(it)).await?;
         if replica.handle.has_moved() || replica.is_half_restored() {
             condition.pause.get_or_insert(Pause::Incomplete);
-        }
-        if !hosts.is_empty() && !condition.is_read_only {
-            let meta = replica.home.meta()?;
-            let quotas = hosts.iter().filter_map(|host| meta.quotas.get(&host.to_string()));
-            condition.quota = quotas.clone().map(|quota| quota.bytes).min();
-            condition.is_quota_full = quotas.clone().any(|quota| quota.full);
         }
         Ok(condition)
     }
 
-    /// Also returns the live hosts.
-    fn inside(replica: &Replica) -> (Self, Vec<DeviceId>) {
+    fn inside(replica: &Replica) -> Self {
         let (state, me) = (replica.control().state(), replica.device());
         let is_complete = replica.is_as_far_as_its_admission()
             && replica.keys().newest_secret().is_some()
@@ -48,10 +37,7 @@ impl Condition {
             Some(_) if is_complete => None,
             _ => Some(Pause::Incomplete),
         };
-        let hosts = state.devices().filter(|(_, it)| it.is_live() && !it.holds_keys());
         let is_read_only = state.role_of(&me) == Some(Role::Reader);
-        let condition =
-            Self { pause, device: device_name(replica, &me), is_read_only, ..Self::default() };
-        (condition, hosts.map(|(id, _)| id).collect())
+        Self { pause, device: device_name(replica, &me), is_read_only }
     }
 }

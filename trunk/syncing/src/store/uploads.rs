@@ -2,13 +2,11 @@
 //! signature, one group commit and one offer per thousand. A larger file has its own, so that
 //! expiry can tell its blocks from the manifest alone.
 
-use super::{Condition, FILE_BYTES_MAX, blocks_of, store_error};
+use super::{FILE_BYTES_MAX, blocks_of, store_error};
 use rhizome_api::{ApiError, format};
 use rhizome_files::BlobRef;
 use rhizome_folder::StoreError;
-use rhizome_home::disk_space::folder_bytes;
 use rhizome_node::Identity;
-use rhizome_node::collection::expiry::urgently_released_bytes;
 use rhizome_node::documents::attachments::{Sealer, Sealing};
 use rhizome_replica::PinSet;
 use std::io::{ErrorKind, Read};
@@ -21,9 +19,6 @@ const SET_BLOCKS_MAX: u64 = 1024;
 
 /// A set ends at this many bytes, so that peers fetch it while the next one is encrypted.
 const SET_BYTES_MAX: u64 = 12 << 20;
-
-/// The share of a host's quota that files may fill. The rest is for documents and checkpoints.
-const QUOTA_PERCENT: u64 = 90;
 
 /// The space that files leave free on the pod's disk, for its documents and its index.
 const RESERVE_BYTES: u64 = 64 << 20;
@@ -44,8 +39,6 @@ pub(super) struct Uploads {
     previous: Option<OpenSet>,
     /// The failure of a set whose references the engine already has.
     failure: Option<StoreError>,
-    /// The estimated size of the replica, if it was needed since the last commit.
-    stored_bytes: Option<u64>,
     buffer: Vec<u8>,
 }
 
@@ -57,24 +50,18 @@ struct OpenSet {
 
 impl Uploads {
     pub fn new(replica: Arc<Identity>, runtime: runtime::Handle) -> Self {
-        let (sealer, set, previous, failure, stored_bytes, buffer) = Default::default();
-        Self { replica, runtime, sealer, set, previous, failure, stored_bytes, buffer }
+        let (sealer, set, previous, failure, buffer) = Default::default();
+        Self { replica, runtime, sealer, set, previous, failure, buffer }
     }
 
-    /// Adds a file of `size` bytes.
-    pub fn write(
-        &mut self,
-        size: u64,
-        contents: &mut dyn Read,
-        condition: &Condition,
-    ) -> Result<BlobRef, StoreError> {
-        self.check_size(size, condition)?;
-        let blob = match blocks_of(size) {
-            1 => self.write_small(size, contents)?,
-            _ => self.write_large(size, contents)?,
-        };
-        self.stored_bytes = self.stored_bytes.map(|bytes| bytes + size);
-        Ok(blob)
+    /// Adds a file of `size` bytes. A host's quota does not apply: a full host refuses the set, and
+    /// the cache evicts only sets that a host has acknowledged.
+    pub fn write(&mut self, size: u64, contents: &mut dyn Read) -> Result<BlobRef, StoreError> {
+        self.check_size(size)?;
+        match blocks_of(size) {
+            1 => self.write_small(size, contents),
+            _ => self.write_large(size, contents),
+        }
     }
 
     fn write_large(&mut self, size: u64, contents: &mut dyn Read) -> Result<BlobRef, StoreError> {
@@ -134,11 +121,11 @@ impl Uploads {
     pub fn finish(&mut self) -> Result<Option<Sealer>, StoreError> {
         let pinned = self.pin_previous_during(Self::pin);
         let (sealer, failure) = (self.sealer.take(), self.failure.take());
-        (self.stored_bytes, self.buffer) = (None, Vec::new());
+        self.buffer = Vec::new();
         pinned.and(failure.map_or(Ok(sealer), Err))
     }
 
-    fn check_size(&mut self, size: u64, condition: &Condition) -> Result<(), StoreError> {
+    fn check_size(&self, size: u64) -> Result<(), StoreError> {
         if size > FILE_BYTES_MAX {
             let limit = format::bytes(FILE_BYTES_MAX);
             return Err(StoreError::Content(format!("the file is larger than {limit}")));
@@ -148,28 +135,7 @@ impl Uploads {
         if free.is_ok_and(|free| free < unwritten + size + RESERVE_BYTES) {
             return Err(StoreError::Full);
         }
-        let Some(quota) = condition.quota else { return Ok(()) };
-        let stored = self.stored_bytes.map_or_else(|| self.estimate_hosted_bytes(quota), Ok)?;
-        self.stored_bytes = Some(stored);
-        if condition.is_quota_full || stored + size > quota / 100 * QUOTA_PERCENT {
-            let quota = format::bytes(quota);
-            let reason = format!(
-                "the file does not fit into the cloud peer's quota of {quota}; \
-                 `rhizome folder expire` deletes old versions"
-            );
-            return Err(StoreError::Content(reason));
-        }
         Ok(())
-    }
-
-    /// Above half of its quota, a host does not wait for the grace period, as this device may.
-    fn estimate_hosted_bytes(&self, quota: u64) -> Result<u64, StoreError> {
-        let stored = folder_bytes(&self.replica.home.store_dir().join("segments"));
-        if stored <= quota / 2 {
-            return Ok(stored);
-        }
-        let released = self.runtime.block_on(urgently_released_bytes(&self.replica));
-        Ok(stored.saturating_sub(released.map_err(|error| store_error(&error))?))
     }
 
     fn begin(&mut self) -> Result<OpenSet, StoreError> {

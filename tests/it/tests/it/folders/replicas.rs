@@ -1,7 +1,6 @@
-//! Folders whose pod loses state, is rebuilt, restored, linked or removed, or runs out of quota.
+//! Folders whose pod loses state, is rebuilt, restored, linked or removed.
 
 use super::harness::{Device, FOLDER, conflict_copies, converge, pair, single};
-use crate::quota::limit;
 use crate::spaces::{empty, eventually, person, refused, run};
 use crate::support::{PATIENCE, World, folder, link, until};
 use rhizome_api::DeviceKind;
@@ -139,9 +138,9 @@ async fn a_folder_follows_its_device_into_another_identity_and_pauses_on_removal
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_moved_directory_continues_and_overlaps_and_files_over_quota_are_refused() {
+async fn a_moved_directory_continues_and_overlaps_are_refused() {
     let world = World::new();
-    let (mut laptop, desk, cloud) = pair(&world).await;
+    let (mut laptop, _desk, _cloud) = pair(&world).await;
     let link = world.dir().join("link");
     std::os::unix::fs::symlink(&laptop.files.root, &link).unwrap();
     for dir in [link.join("inner"), laptop.dir.join("inner"), world.dir().to_owned()] {
@@ -162,15 +161,4 @@ async fn a_moved_directory_continues_and_overlaps_and_files_over_quota_are_refus
     fs::create_dir_all(copy.join(".rhizome")).unwrap();
     fs::copy(laptop.files.path(".rhizome/id"), copy.join(".rhizome/id")).unwrap();
     refused(&laptop, &format!("folder add {}", copy.display()), 2, "should join the folder docs");
-
-    limit(&cloud, 8 << 20).await;
-    let has_quota = |peers: &Json| peers["peers"][0]["quota_bytes"].is_u64();
-    eventually(&laptop, "peer list", has_quota).await;
-    laptop.files.write("huge", vec![1; 9 << 20]);
-    laptop.files.write("small", "fits");
-    desk.files.receives("small", "fits").await;
-    refused(&laptop, "folder wait", 9, "");
-    assert!(laptop.folder(&["status"]).to_string().contains("quota"));
-    let warnings = laptop.status().await.warnings;
-    assert!(warnings.iter().any(|it| it.detail == "docs: 1 path is not synced"), "{warnings:?}");
 }
