@@ -14,6 +14,7 @@ pub mod frame;
 mod guard;
 mod heads;
 mod ids;
+mod join;
 mod local;
 mod merge;
 pub mod notes;

@@ -4,9 +4,9 @@ use crate::agreed::Agreed;
 use crate::config::Config;
 use crate::content::{Failure, LocalFile, read_all};
 use crate::disk::{Disk, Found};
+use crate::join::Collision;
 use crate::local::{Changed, Force};
 use crate::merge::unite_lines;
-use crate::notes::may_be_note;
 use crate::plan::{Save, Trees};
 use crate::report::{Action, Observer, Pause, Planned, Preview, Reason};
 use crate::round::scan::Listing;
@@ -107,24 +107,21 @@ fn action(
     }
     let changed = Changed { joining: true, ..Changed::new(found, Force::No, 0, &config.limits) };
     let is_taken = !trees.heads.at(path.as_str()).is_empty();
+    let file = LocalFile::at(path, found);
     let plan = match trees.may_be_known(path, &changed) {
-        true => trees.save(path, &changed, LocalFile::at(path, found).hash(disk, observer)?),
+        true => trees.save(path, &changed, file.hash(disk, observer)?),
         false => Save::Create,
     };
-    let is_note = config.notes && found.kind == Kind::File && may_be_note(path, found.stamp.size);
     Ok(match plan {
         Save::Adopt(_) => None,
         Save::Stale(ended) if is_taken || trees.heads.of_file(ended.file).next().is_some() => {
             Some(Action::Update)
         }
         Save::Stale(_) => Some(Action::Hold),
-        _ if is_taken
-            && is_note
-            && LocalFile::at(path, found).would_merge(disk, store, observer)? =>
-        {
-            Some(Action::Upload)
-        }
-        _ if is_taken || trees.heads.has_below(path) => Some(Action::Conflict),
-        _ => Some(Action::Upload),
+        _ => Some(match Collision::of(file, &trees.heads, config, disk, store, observer)? {
+            Some(Collision::Rename) => Action::Conflict,
+            None if is_taken || trees.heads.has_below(path) => Action::Conflict,
+            None | Some(Collision::Merge) => Action::Upload,
+        }),
     })
 }

@@ -6,6 +6,7 @@
 mod apply;
 mod delete;
 pub(crate) mod displaced;
+mod join;
 mod leave;
 mod resolve;
 mod save;

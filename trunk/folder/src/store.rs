@@ -100,7 +100,7 @@ pub trait Store {
     fn commit(&mut self, changes: &[Change], now_ms: u64) -> Result<(), StoreError>;
 
     /// Whether a commit would merge this new file into the note at its path, instead of making a
-    /// conflict copy. It reads `contents` to their end, and stores nothing. Only a dry run asks.
+    /// conflict copy. It reads `contents` to their end, and stores nothing. Only a join asks.
     ///
     /// # Errors
     ///

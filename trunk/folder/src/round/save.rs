@@ -49,6 +49,10 @@ impl Round<'_> {
             }
             self.state.trees.local.changed.insert(path, changed);
         }
+        // After the join, a file that a power loss renamed back would contest its old path.
+        if self.done.conflicts > 0 {
+            self.disk.flush()?;
+        }
         self.publish(&changes, intents)?;
 
         self.state.trees.finish_joining();
@@ -94,6 +98,9 @@ impl Round<'_> {
             self.state.read_versions(self.store)?;
         }
         let plan = self.state.trees.save(path, changed, sha256);
+        if changed.joining && plan == Save::Create && old.is_none() && self.give_way(file)? {
+            return Ok(None);
+        }
         let known = match (&plan, old) {
             (Save::Restamp, Some(old)) => {
                 Entry { stamp: found.stamp, disk_executable: found.executable, racy, ..old }

@@ -2,6 +2,7 @@
 
 mod deletions;
 mod files;
+mod joins;
 mod recovery;
 
 use crate::network::{HOST, Write};

@@ -1,6 +1,7 @@
 //! Crashes and joins that random seeds once got wrong. Unlike a seed, a script still reaches its
 //! case after the engine has changed.
 
+use super::joins::{assert_current_files_kept_their_names, with_old_copy};
 use super::{DESK, LAPTOP, Rig, path};
 use crate::network::HOST;
 use crate::world::Crash;
@@ -126,6 +127,17 @@ fn files_that_were_unreadable_during_a_join_are_matched_later_even_after_a_resta
     assert_eq!(rig.sync()[DESK].held_incoming, 1);
     assert_eq!(rig.names(LAPTOP), ["d/edited"]);
     assert_eq!(rig.read(DESK, "d/edited"), Some(vec![5]));
+}
+
+#[test]
+fn an_interrupted_join_of_an_old_copy_takes_no_name_from_a_current_file() {
+    let before = || with_old_copy(2);
+    at_each_crash(DESK, before, |mut rig| {
+        let world = rig.world.get_mut();
+        world.devices[DESK].volume.lose_power(&mut world.rng);
+        rig.sync();
+        assert_current_files_kept_their_names(&rig, 2);
+    });
 }
 
 #[test]

@@ -1,0 +1,48 @@
+//! Decides what happens to a joining file that equals no version at a path that has a current file.
+//!
+//! Its ancestor may have expired, so it may be older than the current file. Saving it at that path
+//! would let a random id choose which of the two keeps the name.
+
+use crate::config::Config;
+use crate::content::{Failure, LocalFile};
+use crate::disk::Disk;
+use crate::heads::{Heads, Summary};
+use crate::notes::may_be_note;
+use crate::report::Observer;
+use crate::scope::IGNORE_FILE;
+use crate::store::Store;
+use rhizome_files::Kind;
+
+/// What to do with the joining file.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(crate) enum Collision {
+    /// Save it at its path, where it becomes one file with the current one.
+    Merge,
+    /// Give it a conflict name before it is saved.
+    Rename,
+}
+
+impl Collision {
+    /// `None` unless two files want the path. Ignore rules do not collide, because they are united.
+    pub fn of(
+        file: LocalFile<'_>,
+        heads: &Heads,
+        config: &Config,
+        disk: &mut dyn Disk,
+        store: &mut dyn Store,
+        observer: &mut dyn Observer,
+    ) -> Result<Option<Self>, Failure> {
+        let LocalFile { path, found, .. } = file;
+        let current = heads.at(path.as_str());
+        if found.kind == Kind::Directory
+            || path.as_str() == IGNORE_FILE
+            || current.iter().all(Summary::is_directory)
+        {
+            return Ok(None);
+        }
+        let is_note =
+            config.notes && found.kind == Kind::File && may_be_note(path, found.stamp.size);
+        let merges = is_note && file.would_merge(disk, store, observer)?;
+        Ok(Some(if merges { Self::Merge } else { Self::Rename }))
+    }
+}

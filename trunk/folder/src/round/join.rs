@@ -1,0 +1,29 @@
+//! Moves a joining file out of the way of the current file at its path.
+
+use super::Round;
+use super::apply::write_failure;
+use crate::content::{Failure, LocalFile};
+use crate::join::Collision;
+use rhizome_files::{VersionId, conflict_path};
+
+impl Round<'_> {
+    /// Returns whether the file has left its path. A renamed one is saved in a later round.
+    pub(super) fn give_way(&mut self, file: LocalFile<'_>) -> Result<bool, Failure> {
+        // A reader could not save the copy.
+        if self.config.read_only {
+            return Ok(false);
+        }
+        let heads = &self.state.trees.heads;
+        match Collision::of(file, heads, self.config, self.disk, self.store, self.observer)? {
+            None | Some(Collision::Merge) => return Ok(false),
+            Some(Collision::Rename) => {
+                let id = VersionId(self.ids.draw());
+                let copy = conflict_path(file.path, &self.config.device, id);
+                self.disk.rename(file.path, &copy, file.found.stamp).map_err(write_failure)?;
+                self.requests.touch(copy, false);
+                self.done.conflicts += 1;
+            }
+        }
+        Ok(true)
+    }
+}

@@ -1,0 +1,74 @@
+//! Which file keeps a name when a directory joins.
+
+use super::{DESK, LAPTOP, Rig};
+use crate::network::Write;
+use crate::oracle::Line;
+
+/// Enough contested paths that random ids cannot pick the right file for all of them.
+const FILES: Line = 12;
+
+impl Rig {
+    /// Expires all ended versions, on both devices.
+    fn expire(&mut self) {
+        let world = self.world.get_mut();
+        let ended = world.network.replicas[LAPTOP].versions().filter(|it| !it.is_current());
+        let ids = ended.map(|version| version.id).collect();
+        world.network.write(LAPTOP, Write::Expire(ids));
+        self.sync();
+    }
+
+    /// The contents of the conflict copies that the desk made of `name`.
+    fn copies(&self, device: usize, name: &str) -> Vec<Vec<Line>> {
+        let prefix = format!("{name} (conflict desk ");
+        let names = self.names(device).into_iter().filter(|it| it.starts_with(&prefix));
+        names.map(|copy| self.read(device, &copy).unwrap()).collect()
+    }
+}
+
+/// The desk's directory is back at a state whose versions were all replaced and have expired.
+pub(super) fn with_old_copy(files: Line) -> Rig {
+    let mut rig = Rig::numbered(files as usize);
+    let old = rig.files(DESK).clone();
+    (0..files).for_each(|line| rig.write(LAPTOP, &format!("d/{line}"), &[100 + line]));
+    rig.sync();
+    rig.expire();
+    *rig.files(DESK) = old;
+    rig
+}
+
+#[track_caller]
+pub(super) fn assert_current_files_kept_their_names(rig: &Rig, files: Line) {
+    for device in [LAPTOP, DESK] {
+        for line in 0..files {
+            let name = format!("d/{line}");
+            assert_eq!(rig.read(device, &name), Some(vec![100 + line]), "{name}");
+            assert_eq!(rig.copies(device, &name), [[line]], "{name}");
+        }
+        assert_eq!(rig.names(device).len(), 2 * files as usize);
+    }
+}
+
+#[test]
+fn an_old_copy_whose_versions_expired_takes_no_name_from_a_current_file() {
+    for has_state in [true, false] {
+        let mut rig = with_old_copy(FILES);
+        if !has_state {
+            rig.world.borrow_mut().devices[DESK].state.clear();
+            rig.restart(DESK);
+        }
+        let current = rig.versions("d/0");
+        assert!(rig.sync().iter().all(|report| report.is_settled() && !report.joining));
+        assert_current_files_kept_their_names(&rig, FILES);
+        assert_eq!(rig.versions("d/0"), current);
+    }
+}
+
+#[test]
+fn an_old_file_that_is_selected_after_the_join_takes_no_name_either() {
+    let mut rig = with_old_copy(FILES);
+    rig.configure(DESK, |config| config.only = vec![super::path("other")]);
+    assert!(!rig.sync()[DESK].joining);
+    rig.configure(DESK, |config| config.only.clear());
+    rig.sync();
+    assert_current_files_kept_their_names(&rig, FILES);
+}
