@@ -1,8 +1,10 @@
-//! Lists folders as holdings. A folder is as safe as the identity or space that holds it.
+//! Lists folders as holdings. A folder is as safe as the identity or space that holds it, unless
+//! its directory has unsaved files.
 
 use crate::catalog::{self, Known};
 use crate::folders::Folders;
 use crate::list::Entry;
+use crate::unsaved::Unsaved;
 use crate::worker::Blocked;
 use rhizome_api::folder::Phase;
 use rhizome_api::format::counted;
@@ -29,28 +31,49 @@ pub(crate) async fn list(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Ho
         true => rhizome_sharing::holdings(node, identity).await?,
         false => Vec::new(),
     };
-    let holding = |known: &Known| {
-        let (id, name) = (known.folder.id(), known.label());
-        let Some(space_id) = known.space_id() else {
-            return Holding::new(FOLDER, id.to_string(), name, own.clone(), Backup::InIdentity);
-        };
-        let space = spaces.iter().find(|space| space.id() == space_id);
-        let copies = space.map_or(Copies::Unknown(NO_SPACE.to_owned()), |it| it.copies().clone());
-        let backup = match space.map(Holding::backup) {
-            // The space's holding stands for it in backups, also if that fails.
-            Some(Backup::Replica(_) | Backup::InIdentity) => Backup::InIdentity,
-            Some(Backup::Excluded(why) | Backup::Missing(why)) => Backup::Excluded(why.clone()),
-            None => Backup::Excluded(NO_SPACE.to_owned()),
-        };
-        Holding::new(FOLDER, format!("{space_id}/{id}"), name, copies, backup)
-    };
     let mut holdings = Vec::with_capacity(known.len());
     for one in &known {
         let full_host = Box::pin(full_host(one)).await;
         let others = full_host.into_iter().chain(second_vault(one, &known));
-        holdings.push(holding(one).with_findings(findings(node, one)).with_findings(others));
+        holdings.push(holding(node, one, &own, &spaces).with_findings(others));
     }
     Ok(holdings)
+}
+
+fn holding(node: &Node, known: &Known, own: &Copies, spaces: &[Holding]) -> Holding {
+    let (id, name) = (known.folder.id(), known.label());
+    let (id, mut copies, mut backup) = match known.space_id() {
+        None => (id.to_string(), own.clone(), Backup::InIdentity),
+        Some(space_id) => {
+            let (copies, backup) = in_space(spaces.iter().find(|space| space.id() == space_id));
+            (format!("{space_id}/{id}"), copies, backup)
+        }
+    };
+    let mut findings = findings(node, known);
+    if let Some(unsaved) = Unsaved::of(node, known, |_| true) {
+        let reason = unsaved.reason();
+        copies = Copies::Unknown(reason.to_owned());
+        if matches!(backup, Backup::InIdentity) {
+            backup = Backup::Missing(reason.to_owned());
+        }
+        // A mount point is no failure of the sync, so it has no finding yet.
+        if findings.is_empty() && known.entry.is_some() {
+            findings.push(Finding::warning(FOLDER, format!("{name}: {reason}"), unsaved.hint()));
+        }
+    }
+    Holding::new(FOLDER, id, name, copies, backup).with_findings(findings)
+}
+
+/// What a folder inherits from the holding of its space.
+fn in_space(space: Option<&Holding>) -> (Copies, Backup) {
+    let copies = space.map_or(Copies::Unknown(NO_SPACE.to_owned()), |it| it.copies().clone());
+    let backup = match space.map(Holding::backup) {
+        // The space's holding stands for it in backups, also if that fails.
+        Some(Backup::Replica(_) | Backup::InIdentity) => Backup::InIdentity,
+        Some(Backup::Excluded(why) | Backup::Missing(why)) => Backup::Excluded(why.clone()),
+        None => Backup::Excluded(NO_SPACE.to_owned()),
+    };
+    (copies, backup)
 }
 
 /// A full host stops no saving, so nothing in the folder's own state shows that a copy is lacking.

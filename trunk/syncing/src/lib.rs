@@ -12,6 +12,7 @@ mod list;
 mod methods;
 mod notes;
 mod store;
+mod unsaved;
 mod worker;
 
 use folders::Folders;

@@ -50,6 +50,8 @@ pub(crate) struct Worker {
 struct Inbox {
     /// Counts the requests. [`View::served`] follows it.
     requests: u64,
+    /// The number of the last request for a full scan.
+    last_rescan: u64,
     rescan: bool,
     decision: Option<Decision>,
 }
@@ -83,7 +85,12 @@ impl Worker {
 
     /// Requests a full scan, and returns the request's number.
     pub fn rescan(&self) -> u64 {
-        self.request(|inbox| inbox.rescan = true)
+        self.request(|inbox| (inbox.rescan, inbox.last_rescan) = (true, inbox.requests))
+    }
+
+    /// The number of the last request for a full scan, or 0.
+    pub fn last_rescan(&self) -> u64 {
+        lock(&self.inbox).last_rescan
     }
 
     /// Resolves once a round has applied the decision to the held deletions.
@@ -98,8 +105,8 @@ impl Worker {
 
     fn request(&self, ask: impl FnOnce(&mut Inbox)) -> u64 {
         let mut inbox = lock(&self.inbox);
-        ask(&mut inbox);
         inbox.requests += 1;
+        ask(&mut inbox);
         self.wake();
         inbox.requests
     }
@@ -112,7 +119,7 @@ impl Worker {
     fn take_inbox(&self) -> Inbox {
         self.is_interrupted.store(false, Ordering::SeqCst);
         let mut inbox = lock(&self.inbox);
-        let emptied = Inbox { requests: inbox.requests, ..Inbox::default() };
+        let emptied = Inbox { rescan: false, decision: None, ..*inbox };
         std::mem::replace(&mut inbox, emptied)
     }
 }

@@ -13,3 +13,4 @@ mod hazards;
 mod notes;
 mod replicas;
 mod shared;
+mod unsaved;

@@ -1,5 +1,6 @@
 //! `rhizome backup`: encrypted backup files and their schedule.
 
+use super::folder::unsaved;
 use super::recovery::{self, RestoreArgs, RestoreOptions};
 use super::snapshot::absolute;
 use crate::context::Context;
@@ -118,6 +119,7 @@ pub(super) async fn perform(command: BackupCommand, context: &Context) -> Result
 
 async fn create(to: Option<PathBuf>, context: &Context) -> Result<Exit, ApiError> {
     let request = CreateRequest { to: to.as_deref().map(absolute).transpose()? };
+    unsaved::save(&context.client().await?, context).await;
     let answer = call::<BackupCreate>(&request, render::backup::created, context).await?;
     let restore = format!("rhizome backup restore {}", word(&answer.path));
     let step = (restore.as_str(), "restore it on any computer");
@@ -128,6 +130,7 @@ async fn create(to: Option<PathBuf>, context: &Context) -> Result<Exit, ApiError
 async fn schedule(args: ScheduleArgs, context: &Context) -> Result<Exit, ApiError> {
     let interval_ms = args.every.map(|every| every.as_millis().try_into().unwrap_or(u64::MAX));
     let request = ScheduleRequest { folder: absolute(&args.folder)?, interval_ms, keep: args.keep };
+    unsaved::save(&context.client().await?, context).await;
     let answer = call::<BackupSchedule>(&request, render::backup::scheduled, context).await?;
     let step = ("rhizome backup list", "show the retained backups");
     recovery::next_steps_and_kit(context, step, WRITE_DOWN_KIT).await;

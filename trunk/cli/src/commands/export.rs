@@ -18,6 +18,7 @@ mod spaces;
 mod tables;
 pub(crate) mod target;
 
+use super::folder::unsaved;
 use crate::context::Context;
 use crate::look::clean_line;
 use crate::platform::asked_to_end;
@@ -122,12 +123,19 @@ async fn export(args: ExportArgs, context: &Context) -> Result<Exit, ApiError> {
     let client = context.client().await?.staying().await?;
     let mut warnings = warn_if_partial(&client, context).await;
     let request = ExportRequest { app: args.app, collection: args.collection };
-    let is_everything = request == ExportRequest::default() && context.space.is_none();
+    let has_folders = request == ExportRequest::default();
+    let is_everything = has_folders && context.space.is_none();
+    if has_folders {
+        let synced = unsaved::save(&client, context).await;
+        for warning in unsaved::describe(&synced, context).await {
+            context.warn(&clean_line(&warning));
+            warnings.push(warning);
+        }
+    }
     let documents = match context.space {
         Some(_) => Documents::of_space(&client, &request),
         None => Documents::of_identity(&client, &request).await?,
     };
-    let has_folders = request == ExportRequest::default();
     let mut done = write(&mut target, &client, documents, request, context).await?;
     if has_folders {
         folders::write(&mut target, &client, context.space.is_some(), context, &mut done).await?;

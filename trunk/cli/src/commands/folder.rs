@@ -4,6 +4,7 @@ mod expire;
 mod history;
 mod locate;
 pub(super) mod time;
+pub(super) mod unsaved;
 mod wait;
 
 use super::snapshot::absolute;
@@ -23,7 +24,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The kind of a folder among the holdings of `status`.
-pub(super) const HOLDING_KIND: &str = "folder";
+pub(crate) const HOLDING_KIND: &str = "folder";
 
 /// Shown before the verbs.
 pub(crate) const EXAMPLES: &str = "Examples:

@@ -1,6 +1,6 @@
 //! `rhizome pin`: incremental encrypted backups in a folder, an S3 bucket or IPFS.
 
-use super::folder::time;
+use super::folder::{time, unsaved};
 use super::recovery::{self, RestoreArgs, RestoreOptions};
 use super::snapshot::absolute;
 use crate::context::Context;
@@ -222,6 +222,7 @@ async fn run<M: Method<Event = PinEvent, Answer = PinListAnswer>>(
     request: &M::Request,
     context: &Context,
 ) -> Result<Exit, ApiError> {
+    unsaved::save(&context.client().await?, context).await;
     let PinListAnswer { pins } = call::<M>(request, context).await?;
     if !context.json {
         pins.iter().for_each(|pin| context.print(&render::pin::ran(pin, &context.data)));

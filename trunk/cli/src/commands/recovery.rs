@@ -229,7 +229,7 @@ async fn rehearse(args: TestArgs, context: &Context) -> Result<Exit, ApiError> {
         return Ok(Exit::Partial);
     }
     if answer.complete && answer.holdings.iter().any(HoldingReport::is_failure) {
-        context.warn("a restore would not bring back all of your spaces");
+        context.warn("a restore would not bring back all of your spaces and folders");
         return Ok(Exit::Partial);
     }
     Ok(if answer.complete { Exit::Ok } else { Exit::Damaged })

@@ -106,6 +106,9 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
                 None => "restore all documents on any computer, using the recovery kit",
             };
             let request = ExportRequest { to: absolute(&args.to)?, id: args.id };
+            if request.id.is_none() {
+                super::folder::unsaved::save(&context.client().await?, context).await;
+            }
             let answer =
                 context.answer::<SnapshotExport>(&request, render::snapshot::exported).await?;
             let restore = format!("rhizome recovery restore --file {}", word(&file));

@@ -18,6 +18,9 @@ const PATHS_SHOWN: usize = 20;
 /// How many held deletions are shown as examples.
 const HELD_SHOWN: usize = 5;
 
+/// How many skipped paths a backup or export shows as examples.
+const SKIPPED_SHOWN: usize = 5;
+
 /// Whether the folder cannot become equal to its disk without the user.
 pub(crate) fn needs_attention(folder: &FolderStatus) -> bool {
     let has_failed = folder.skipped.iter().any(|skipped| skipped.failed);
@@ -200,6 +203,14 @@ fn problems(folder: &FolderStatus, look: &Look) -> String {
 fn left_out(folder: &FolderStatus) -> String {
     let lines = skipped(folder, false).0;
     lines.iter().map(|line| format!("  skipped {}\n", clean_line(line))).collect()
+}
+
+/// The same in one line, for a command that copies the folder.
+pub(crate) fn skipped_by_rules(folder: &FolderStatus) -> Option<String> {
+    let (lines, total) = skipped(folder, false);
+    let shown = lines[..lines.len().min(SKIPPED_SHOWN)].join("; ");
+    let (name, paths) = (&folder.name, counted(total, "path", "paths"));
+    (total > 0).then(|| clean_line(&format!("{name} skips {paths} on this disk: {shown}")))
 }
 
 /// Lines for the failed paths or for the other skipped ones, and the number of such paths.

@@ -1,5 +1,6 @@
 //! Pins, their audits and their exports.
 
+use crate::commands::folder::HOLDING_KIND;
 use crate::format::{ago, bytes, count, counted, moment, span};
 use crate::look::{Look, Tone, clean_line};
 use crate::render::done;
@@ -32,8 +33,10 @@ pub(crate) fn ran(pin: &PinStatus, look: &Look) -> String {
     if let Some(keep) = pin.keep {
         out += &format!("  It has {} of up to {keep} dated backups.\n", run.backups);
     }
-    if run.left_out > 0 {
-        let items = counted(run.left_out, "attachment or space is", "attachments or spaces are");
+    // Each incomplete folder counts as one, and has its own line.
+    let folders = run.holdings.iter().filter(|it| it.kind == HOLDING_KIND && it.is_failure());
+    if let left_out @ 1.. = run.left_out.saturating_sub(folders.count() as u64) {
+        let items = counted(left_out, "attachment or space is", "attachments or spaces are");
         out += &format!("  {items} missing or damaged and not in the backup: rhizome doctor\n");
         out += "  Any earlier copy stays at the target.\n";
         out += "  Files that only a cloud peer stores are added once it is reachable.\n";

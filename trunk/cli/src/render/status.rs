@@ -1,5 +1,6 @@
 //! `status` and `doctor`: is my data safe, where is it, who is waiting for whom since when.
 
+use crate::commands::folder::HOLDING_KIND;
 use crate::format::{ago, bytes, count, counted, span};
 use crate::look::{Look, Tone, clean_line};
 use crate::render::device;
@@ -104,6 +105,7 @@ fn holdings(status: &StatusAnswer, look: &Look) -> String {
         let backup = match holding.backup {
             BackupCoverage::Included => "included",
             BackupCoverage::Excluded => "not included",
+            BackupCoverage::Missing if holding.kind == HOLDING_KIND => "incomplete",
             BackupCoverage::Missing => "missing",
         };
         table.row(&[holding.name.as_str(), holding.kind.as_str(), copy, backup]);

@@ -226,9 +226,13 @@ impl Session {
         let held = report.held_local + report.held_incoming;
         // Listing them costs time for each path, which consecutive rounds would repeat.
         let is_continuing = report.next_ms <= now_ms && !report.is_settled();
-        if !is_continuing || served > view.served || held != view.held.len() as u64 {
+        let is_saved = report.to_save == 0 && report.pause.is_none();
+        let saved = if is_saved { served } else { view.saved };
+        let is_awaited = served > view.served || saved > view.saved;
+        if !is_continuing || is_awaited || held != view.held.len() as u64 {
             view.note_paths(&self.engine);
         }
+        view.saved = saved;
         if has_scanned && report.pause.is_none() {
             view.scanned_ms = Some(now_ms);
         }

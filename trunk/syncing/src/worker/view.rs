@@ -15,6 +15,8 @@ const SKIPPED_MAX: usize = 1_000;
 pub(crate) struct View {
     /// The number of requests that this state reflects.
     pub served: u64,
+    /// The number of requests as of the last round that left no local change waiting.
+    pub saved: u64,
     /// The last round, if one has finished since the pod started.
     pub report: Option<Report>,
     /// Whether that round belongs to the running session.
@@ -25,6 +27,8 @@ pub(crate) struct View {
     /// The first skipped paths, failures first.
     pub skipped: Arc<[Skipped]>,
     pub skipped_count: u64,
+    /// All skipped paths whose contents the pod may lack.
+    pub unsaved: Arc<[rhizome_folder::Skipped]>,
     pub held: Arc<[Held]>,
     pub conflicts: u64,
     pub is_watching: bool,
@@ -53,6 +57,7 @@ impl View {
     pub(super) fn note_paths(&mut self, engine: &Engine) {
         let mut skipped = engine.skipped();
         skipped.sort_by_key(|it| !it.reason.is_failure());
+        self.unsaved = skipped.iter().filter(|it| it.reason.is_unsaved()).cloned().collect();
         self.skipped_count = skipped.len() as u64;
         let convert = |it: rhizome_folder::Skipped| Skipped {
             path: it.path,

@@ -4,12 +4,20 @@ use super::locate::{self, Location};
 use crate::context::Context;
 use crate::progress::Progress;
 use crate::render::folder as render;
-use rhizome_api::folder::{ListAnswer, WaitEvent, WaitRequest};
+use rhizome_api::folder::{ListAnswer, Phase, WaitEvent, WaitRequest};
 use rhizome_api::{ApiError, Exit, FolderWait, Problem};
-use rhizome_pod::Next;
+use rhizome_pod::{Client, Next};
 use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
 
 const FIRST_PHASE: &str = "scanning";
+
+/// Saving counts as stalled after this long without progress. A folder never settles while a file
+/// keeps changing, or while it awaits contents from an offline device.
+const STALL: Duration = Duration::from_secs(15);
+
+/// A directory that a program keeps filling delays another command by at most this long.
+const SAVING_MAX: Duration = Duration::from_secs(600);
 
 /// Runs `folder wait`.
 pub(super) async fn perform(
@@ -45,6 +53,25 @@ pub(super) async fn quietly(
             Err(error) if error.id == Problem::NOT_CONFIRMED.id => return Ok(None),
             Err(error) => return Err(error),
         }
+    }
+}
+
+/// Scans the client's folders, and waits while their changes are being saved. Returns their status
+/// if they all settled.
+pub(super) async fn while_saving(client: &Client, context: &Context) -> Option<ListAnswer> {
+    let mut events = client.stream::<FolderWait>(&WaitRequest::default()).await.ok()?;
+    let (bar, start) = (Progress::new(context, FIRST_PHASE), Instant::now());
+    let mut deadline = start + STALL;
+    loop {
+        let event = match timeout_at(deadline, events.next()).await.ok()?.ok()? {
+            Next::Event(event) => event,
+            Next::Done(answer) => return Some(answer),
+        };
+        let WaitEvent::Progress { progress, .. } = &event;
+        if progress.phase != Phase::Downloading {
+            deadline = (Instant::now() + STALL).min(start + SAVING_MAX);
+        }
+        advance(&bar, event);
     }
 }
 

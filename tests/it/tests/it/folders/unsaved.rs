@@ -1,0 +1,57 @@
+//! Commands that rely on the pod having a directory's files save them first, or name what it lacks.
+
+use super::harness::{Device, FOLDER, single};
+use crate::spaces::backups::{path, prints, says, words};
+use crate::spaces::empty;
+use crate::support::World;
+use rhizome_api::holding::BackupCoverage;
+use std::fs;
+
+/// Writes a SQLite database that counts as open, so that it is not saved.
+fn open_database(device: &Device, path: &str) {
+    device.files.write(&format!("{path}-wal"), [0; 32]);
+    device.files.write(path, [0; 512]);
+}
+
+async fn coverage(device: &Device) -> BackupCoverage {
+    device.status().await.holdings.iter().find(|it| it.name == FOLDER).unwrap().backup
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backups_pins_and_exports_include_new_files_and_name_unsaved_ones() {
+    let world = World::new();
+    let mut laptop = single(&world).await;
+    let [disk, out, file] = ["disk", "out", "backup.car"].map(|name| path(&world, name));
+    laptop.add(&[]);
+    laptop.files.write(".git/config", "ignored by default");
+    laptop.files.write("fresh", "just written");
+    says(&laptop, &format!("export {out}"), 0, ".git");
+    assert_eq!(fs::read(format!("{out}/folders/docs/fresh")).unwrap(), b"just written");
+
+    open_database(&laptop, "mail.db");
+    laptop.files.write("later", "beside the database");
+    let commands =
+        [format!("backup create {file}"), format!("pin add disk {disk}"), format!("export {out}2")];
+    for command in &commands {
+        says(&laptop, command, 9, "docs is incomplete: 1 path is not saved: `mail.db`");
+    }
+    assert_eq!(coverage(&laptop).await, BackupCoverage::Missing);
+    laptop.files.write(".rhizomeignore", "mail.db*\n");
+    prints(&laptop, "pin sync", 0);
+    assert_eq!(coverage(&laptop).await, BackupCoverage::Included);
+
+    laptop.folder(&["pause", FOLDER]);
+    says(&laptop, "pin sync", 9, "it is paused");
+    laptop.folder(&["resume", FOLDER]);
+    fs::rename(&laptop.files.root, world.dir().join("unmounted")).unwrap();
+    says(&laptop, "pin sync", 9, "the disk may not be mounted");
+
+    // An incomplete backup restores the files that were saved.
+    let kit = words(&world, &laptop).await;
+    laptop.stop().await;
+    let new = Device::new(&world, empty(&world, "new").await);
+    let restore = format!("backup restore {file} {kit} --offline --retire laptop");
+    says(&new, &restore, 0, "docs may have had unsaved files");
+    new.add(&[]);
+    new.files.receives("later", "beside the database").await;
+}

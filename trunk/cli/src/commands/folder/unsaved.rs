@@ -1,0 +1,58 @@
+//! Saves the synced directories before a command that relies on the pod having their files, and
+//! asks the pod what it still lacks.
+
+use super::{HOLDING_KIND, wait};
+use crate::context::Context;
+use crate::render::folder as render;
+use rhizome_api::folder::{FolderStatus, StatusRequest};
+use rhizome_api::holding::CopyState;
+use rhizome_api::{self as api, Empty};
+use rhizome_pod::Client;
+
+/// Scans and saves the client's folders, names the paths that their rules skip, and returns them.
+///
+/// It cannot fail, because a backup must not depend on the folders' health. The pod reports what
+/// it has not saved among its holdings.
+pub(crate) async fn save(client: &Client, context: &Context) -> Vec<FolderStatus> {
+    let folders = match wait::while_saving(client, context).await {
+        Some(answer) => answer.folders,
+        None => {
+            let status = client.call::<api::FolderStatus>(&StatusRequest::default()).await;
+            status.map(|(answer, _)| answer.folders).unwrap_or_default()
+        }
+    };
+    for line in folders.iter().filter_map(render::skipped_by_rules) {
+        context.say(&line);
+    }
+    folders
+}
+
+/// A message for each of `folders` whose directory may have files that the pod lacks.
+pub(crate) async fn describe(folders: &[FolderStatus], context: &Context) -> Vec<String> {
+    if folders.is_empty() {
+        return Vec::new();
+    }
+    // The status of a space lists no holdings.
+    let mut personal = context.clone();
+    personal.space = None;
+    let status = match personal.client().await {
+        Ok(client) => client.call::<api::Status>(&Empty {}).await,
+        Err(error) => Err(error),
+    };
+    let mut holdings = match status {
+        Ok((status, _)) => status.holdings,
+        Err(error) => return vec![format!("cannot check the synced folders: {}", error.message)],
+    };
+    let ids = Vec::from_iter(folders.iter().map(holding_id));
+    holdings.retain(|it| it.kind == HOLDING_KIND && ids.contains(&it.id));
+    holdings.retain(|it| it.copies == CopyState::Unknown);
+    let lines = holdings.into_iter().map(|it| (it.name, it.reason.unwrap_or_default()));
+    lines.map(|(name, why)| format!("the folder {name} is incomplete: {why}")).collect()
+}
+
+fn holding_id(folder: &FolderStatus) -> String {
+    match &folder.space {
+        Some(space) => format!("{space}/{}", folder.id),
+        None => folder.id.clone(),
+    }
+}
