@@ -11,6 +11,7 @@ pub(crate) use wait::wait;
 use crate::catalog::{self, Known};
 use crate::folders::Folders;
 use crate::list::Entry;
+use crate::unsaved::Unsaved;
 use crate::worker::{self, Worker};
 use rhizome_api::files::Changed;
 use rhizome_api::folder::{
@@ -29,6 +30,7 @@ use rhizome_home::clock;
 use rhizome_node::collection::expiry::expire_now;
 use rhizome_node::{Caller, Identity, Node};
 use std::io::ErrorKind;
+use std::path::Path;
 use std::sync::Arc;
 
 pub(crate) async fn list(caller: &Caller) -> Result<ListAnswer, ApiError> {
@@ -143,11 +145,26 @@ async fn forget(node: &Node, entry: &Entry) -> Result<(), ApiError> {
 pub(crate) async fn only(caller: &Caller, request: OnlyRequest) -> Result<FolderStatus, ApiError> {
     let (node, known) = (caller.node(), catalog::find(caller, &request.folder)?);
     let only = selection(&request.paths)?;
+    check_saved(node, &known, &only).await?;
     if !request.force {
         cache::check_copies(node, &known, &only).await?;
     }
     Folders::of(node).update(known.synced()?.key, |entry| entry.only = only)?;
     known.status(node)
+}
+
+/// Refuses a selection that leaves out unsaved files. The user may delete what is not selected, and
+/// no backup has these files, so `force` does not apply.
+async fn check_saved(node: &Node, known: &Known, only: &[RelPath]) -> Result<(), ApiError> {
+    let is_left = |path: &str| !only.iter().any(|it| Path::new(path).starts_with(it.as_str()));
+    let before = &known.synced()?.only;
+    let keeps_all = !before.is_empty() && !before.iter().any(|path| is_left(path.as_str()));
+    if only.is_empty() || keeps_all {
+        return Ok(());
+    }
+    let Some(unsaved) = Unsaved::after_scan(node, known, is_left).await else { return Ok(()) };
+    let message = format!("cannot leave out files of {}: {}", known.label(), unsaved.reason());
+    Err(ApiError::new(Problem::PRECONDITION, message).hint(unsaved.hint()))
 }
 
 pub(crate) async fn keep(caller: &Caller, request: KeepRequest) -> Result<FolderStatus, ApiError> {

@@ -2,11 +2,17 @@
 
 use crate::catalog::Known;
 use crate::folders::Folders;
+use crate::worker::View;
 use rhizome_api::format::counted;
 use rhizome_node::Node;
+use std::time::Duration;
+use tokio::time::timeout;
 
 /// The most paths that a description names.
 const NAMED_MAX: usize = 20;
+
+/// How long a request waits for the changes that its scan found. A file may never stop changing.
+const SAVE_WAIT: Duration = Duration::from_secs(30);
 
 /// Why the pod may lack files of a directory.
 pub(crate) struct Unsaved {
@@ -43,6 +49,25 @@ impl Unsaved {
         let paths = Vec::from_iter(view.unsaved.iter().filter(|it| covers(&it.path)));
         let parts = Vec::from_iter(state.into_iter().chain(name_paths(&paths)));
         (!parts.is_empty()).then(|| Self { reason: parts.join("; "), hint })
+    }
+
+    /// Like [`Self::of`], after scanning the directory and saving its changes.
+    pub async fn after_scan(
+        node: &Node,
+        known: &Known,
+        covers: impl Fn(&str) -> bool,
+    ) -> Option<Self> {
+        let entry = known.entry.as_ref()?;
+        let worker = Folders::of(node).worker(node, entry.key);
+        let (request, mut views) = (worker.rescan(), worker.watch());
+        // The scan of a large directory has no time limit. The sender lives as long as `worker`.
+        drop(views.wait_for(|view| view.served >= request || view.has_ended).await);
+        let is_done = |view: &View| {
+            let is_stopped = view.has_ended || entry.paused || view.obstacle(entry).is_some();
+            view.saved >= request || is_stopped
+        };
+        drop(timeout(SAVE_WAIT, views.wait_for(is_done)).await);
+        Self::of(node, known, covers)
     }
 
     /// A clause about the folder, with the paths.

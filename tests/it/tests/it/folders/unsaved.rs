@@ -2,7 +2,7 @@
 
 use super::harness::{Device, FOLDER, single};
 use crate::spaces::backups::{path, prints, says, words};
-use crate::spaces::empty;
+use crate::spaces::{empty, refused};
 use crate::support::World;
 use rhizome_api::holding::BackupCoverage;
 use std::fs;
@@ -54,4 +54,23 @@ async fn backups_pins_and_exports_include_new_files_and_name_unsaved_ones() {
     says(&new, &restore, 0, "docs may have had unsaved files");
     new.add(&[]);
     new.files.receives("later", "beside the database").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_selection_saves_what_it_leaves_out_or_is_refused_even_with_force() {
+    let world = World::new();
+    let laptop = single(&world).await;
+    laptop.add(&[]);
+    open_database(&laptop, "2019/mail.db");
+    refused(&laptop, "folder only docs keep --force", 6, "`2019/mail.db`");
+    laptop.folder(&["pause", FOLDER]);
+    refused(&laptop, "folder only docs 2019 --force", 6, "rhizome folder resume docs");
+    laptop.folder(&["resume", FOLDER]);
+
+    // The unsaved file stays selected, and the new one is saved before it is left out.
+    laptop.files.write("2020/photo", "just written");
+    laptop.folder(&["only", FOLDER, "2019"]);
+    laptop.folder(&["pause", FOLDER]);
+    laptop.folder(&["only", FOLDER, "2019", "keep"]);
+    assert_eq!(laptop.count_versions("2020/photo").await, 1);
 }
