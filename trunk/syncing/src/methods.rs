@@ -16,7 +16,7 @@ use crate::worker::{self, Worker};
 use rhizome_api::files::Changed;
 use rhizome_api::folder::{
     ExpireAnswer, ExpireRequest, FolderRequest, FolderStatus, KeepRequest, ListAnswer, OnlyRequest,
-    RestoreRequest, StatusRequest,
+    RemoteFiles, RestoreRequest, StatusRequest,
 };
 use rhizome_api::{ApiError, Problem};
 use rhizome_directory::{read_marker, remove_marker};
@@ -102,6 +102,8 @@ pub(crate) async fn restore(caller: &Caller, request: RestoreRequest) -> Result<
     Ok(changed)
 }
 
+/// Deletes no file and has no `force`, so it reports files with one copy instead of refusing. It
+/// does not scan first, because it also serves to stop an upload.
 pub(crate) async fn remove(
     caller: &Caller,
     request: FolderRequest,
@@ -113,8 +115,12 @@ pub(crate) async fn remove(
     let by_path = list.folders.iter().find(|it| catalog::is_directory_of(it, &request.folder));
     let known = catalog::find(caller, &request.folder)
         .or_else(|error| by_path.map(|entry| Known::undocumented(entry, &[])).ok_or(error))?;
+    // A folder stays removable if its replica is unreadable.
+    let files = cache::single_copies(node, &known, |_| true).await.map_or(0, |(count, _)| count);
     forget(node, known.synced()?).await?;
-    Known { entry: None, ..known }.status(node)
+    let single = RemoteFiles { files, files_with_one_copy: files, ..RemoteFiles::default() };
+    let status = Known { entry: None, ..known }.status(node)?;
+    Ok(FolderStatus { remote: (files > 0).then_some(single), ..status })
 }
 
 /// Stops an entry's worker, and deletes the entry, its marker and its state files.

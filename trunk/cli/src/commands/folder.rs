@@ -283,7 +283,13 @@ async fn remove(folder: &str, context: &Context) -> Result<(), ApiError> {
     let removed = |answer: &FolderStatus, look: &_| {
         render::removed(&FolderStatus { name: answer.name.clone(), ..at.folder.clone() }, look)
     };
-    at.show::<api::FolderRemove>(&request(&at), context, removed).await
+    let lacking = unsaved::describe(std::slice::from_ref(&at.folder), context).await;
+    let (answer, mut warnings) = at.sync_client.call::<api::FolderRemove>(&request(&at)).await?;
+    let keep = |line: &String| clean_line(&format!("keep the directory, because {line}"));
+    warnings.extend(lacking.iter().map(keep));
+    warnings.extend(answer.remote.map(|it| render::left_with_one_copy(it.files_with_one_copy)));
+    context.show::<api::FolderRemove>(&answer, &warnings, removed);
+    Ok(())
 }
 
 fn suggest_joining(answer: &ListAnswer, context: &Context) {

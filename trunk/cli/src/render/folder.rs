@@ -307,6 +307,15 @@ pub(crate) fn removed(before: &FolderStatus, look: &Look) -> String {
     done(&format!("Stopped syncing {name}. Its files stay in {dir} and on other devices."), look)
 }
 
+/// The warning after a removal that leaves files to the cloud peer.
+pub(crate) fn left_with_one_copy(files: u64) -> String {
+    format!(
+        "without the directory, {} one copy, on the cloud peer; before you delete it, make a \
+         backup or run rhizome folder cache all",
+        counted(files, "file has", "files have")
+    )
+}
+
 pub(crate) fn selected(folder: &FolderStatus, look: &Look) -> String {
     let name = &folder.name;
     let text = match folder.only.join(", ") {

@@ -57,8 +57,28 @@ pub(super) async fn check_copies(
     known: &Known,
     only: &[RelPath],
 ) -> Result<(), ApiError> {
+    if only.is_empty() {
+        return Ok(());
+    }
+    let (count, example) = single_copies(node, known, |path| !selects(only, path)).await?;
+    let Some(example) = example else { return Ok(()) };
+    let files = counted(count, "file", "files");
+    let message = format!(
+        "this selection leaves {files}, such as `{example}`, with one copy, on the cloud peer"
+    );
+    let hint = "make a backup and add --force, or keep a copy here: rhizome folder cache all";
+    Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
+}
+
+/// Counts the synced files that `is_dropped` accepts and only a cloud peer is sure to keep. Also
+/// returns one of them.
+pub(super) async fn single_copies(
+    node: &Node,
+    known: &Known,
+    is_dropped: impl Fn(&RelPath) -> bool,
+) -> Result<(u64, Option<RelPath>), ApiError> {
     let before = &known.synced()?.only;
-    let Some(replica) = known.replica.as_ref().filter(|_| !only.is_empty()) else { return Ok(()) };
+    let Some(replica) = &known.replica else { return Ok((0, None)) };
     let placement = match file_cache::limit_of(node, replica).await? {
         Some(_) => Placement::of_all(replica).await?,
         None => Placement::of_remote(replica).await?,
@@ -66,7 +86,7 @@ pub(super) async fn check_copies(
     let (facts, mut count, mut example) = (Facts::of(replica).await?, 0, None);
     let is_host = |device| facts.members.get(&device).is_some_and(|it| !it.trusted);
     each_placed(replica, known, &placement, &mut |version, holders| {
-        let is_left = selects(before, &version.path) && !selects(only, &version.path);
+        let is_left = selects(before, &version.path) && is_dropped(&version.path);
         // A file that no peer has yet is evicted as soon as the cloud peer does.
         let is_single =
             holders == Holders::Nobody || matches!(holders, Holders::One(it) if is_host(it));
@@ -75,13 +95,7 @@ pub(super) async fn check_copies(
             example.get_or_insert_with(|| version.path.clone());
         }
     })?;
-    let Some(example) = example else { return Ok(()) };
-    let files = counted(count, "file", "files");
-    let message = format!(
-        "this selection leaves {files}, such as `{example}`, with one copy, on the cloud peer"
-    );
-    let hint = "make a backup and add --force, or keep a copy here: rhizome folder cache all";
-    Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
+    Ok((count, example))
 }
 
 fn selects(only: &[RelPath], path: &RelPath) -> bool {

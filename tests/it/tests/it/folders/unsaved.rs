@@ -1,5 +1,6 @@
 //! Commands that rely on the pod having a directory's files save them first, or name what it lacks.
 
+use super::cache::hosted;
 use super::harness::{Device, FOLDER, single};
 use crate::spaces::backups::{path, prints, says, words};
 use crate::spaces::{empty, refused};
@@ -73,4 +74,16 @@ async fn a_selection_saves_what_it_leaves_out_or_is_refused_even_with_force() {
     laptop.folder(&["pause", FOLDER]);
     laptop.folder(&["only", FOLDER, "2019", "keep"]);
     assert_eq!(laptop.count_versions("2020/photo").await, 1);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn removing_a_folder_warns_of_unsaved_files_and_single_copies() {
+    let world = World::new();
+    let (laptop, _cloud) = hosted(&world).await;
+    laptop.files.write("photo", "only the host keeps it");
+    open_database(&laptop, "mail.db");
+    laptop.add(&[]);
+    prints(&laptop, "folder wait", 9);
+    let printed = prints(&laptop, "folder remove docs", 0);
+    assert!(printed.contains("1 file has one copy") && printed.contains("`mail.db`"), "{printed}");
 }
