@@ -4,6 +4,7 @@ mod binding;
 mod contact;
 mod rules;
 
+use super::folder::unsaved;
 use crate::context::Context;
 use crate::format::read_span;
 use crate::look::clean_line;
@@ -12,7 +13,7 @@ use clap::{Args, Subcommand, ValueEnum};
 use rhizome_api::space::{
     CreateRequest, InviteRequest, JoinRequest, LeaveRequest, RemoveRequest, RenameRequest,
     RescueRequest, RestoreRequest, Role, RoleRequest, SpaceInfo, SpaceReformRequest, SpaceRequest,
-    UninviteRequest, is_routed,
+    SpaceState, UninviteRequest, is_routed,
 };
 use rhizome_api::{self as api, ApiError, Empty, Exit, Method, Problem, Secret, word};
 use std::path::{Path, PathBuf};
@@ -361,6 +362,23 @@ async fn join(context: &Context, mut request: JoinRequest) -> Result<Exit, ApiEr
     Ok(exit(&space))
 }
 
+/// Saves the space's directories, so that leaving uploads their files. A member who could still
+/// send the unsaved ones is refused; others are warned.
+async fn save_folders(context: &Context, space: &SpaceInfo) -> Result<(), ApiError> {
+    let synced = unsaved::save(&context.client().await?.in_space(&space.id), context).await;
+    let lacking = unsaved::describe(&synced, context).await;
+    let can_write = space.state == SpaceState::Active && space.role != Some(Role::Reader);
+    if lacking.is_empty() || !can_write || space.members.len() < 2 {
+        for line in &lacking {
+            context.warn(&clean_line(line));
+        }
+        return Ok(());
+    }
+    let message = format!("cannot leave {}: {}", space.name, lacking.join("; "));
+    let hint = "see rhizome folder status; to leave without those files: rhizome folder remove DIR";
+    Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
+}
+
 async fn leave(
     context: &Context,
     mut request: LeaveRequest,
@@ -380,6 +398,9 @@ async fn leave(
         warn(context, &space);
     }
     prompt::confirm(context, &question).await?;
+    if !request.force {
+        save_folders(context, &space).await?;
+    }
     let left = |_: &Empty, look: &_| render::done(&format!("Left {name}."), look);
     match context.answer::<api::SpaceLeave>(&request, left).await {
         Err(error) if error.id == Problem::NEEDS_KIT.id => {

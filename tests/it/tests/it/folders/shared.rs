@@ -58,9 +58,16 @@ async fn members_share_a_folder_a_reader_only_receives_and_leaving_keeps_the_fil
     ana.files.remove("back.txt");
     ben.files.loses("back.txt").await;
 
+    // Leaving sends the files that were just written, or is refused.
     run(&ben, "data settle --space Trip");
+    ben.folder(&["pause", FOLDER]);
+    ben.files.write("parting.txt", "bye");
+    refused(&ben, "space leave Trip", 6, "it is paused");
+    ben.folder(&["resume", FOLDER]);
     run(&ben, "space leave Trip");
+    ana.files.receives("parting.txt", "bye").await;
     ben.eventually(&["status"], |it| it["folders"][0]["state"] == "paused").await;
     ben.folder(&["remove", FOLDER]);
+    ben.files.remove("parting.txt");
     assert_eq!(ben.files.tree(), tree);
 }
