@@ -10,8 +10,8 @@ use crate::heads::{Heads, Summary};
 use crate::notes::may_be_note;
 use crate::report::Observer;
 use crate::scope::IGNORE_FILE;
-use crate::store::Store;
-use rhizome_files::Kind;
+use crate::store::{Lookup, Store, StoreError};
+use rhizome_files::{Digest, Kind};
 
 /// What to do with the joining file.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -20,6 +20,8 @@ pub(crate) enum Collision {
     Merge,
     /// Give it a conflict name before it is saved.
     Rename,
+    /// It is empty, so the current file replaces it.
+    Replace,
 }
 
 impl Collision {
@@ -40,9 +42,24 @@ impl Collision {
         {
             return Ok(None);
         }
+        if found.kind == Kind::File && found.stamp.size == 0 {
+            return Ok(Some(Self::Replace));
+        }
+        if let [head] = current
+            && is_placeholder(head, store)?
+        {
+            return Ok(Some(Self::Merge));
+        }
         let is_note =
             config.notes && found.kind == Kind::File && may_be_note(path, found.stamp.size);
         let merges = is_note && file.would_merge(disk, store, observer)?;
         Ok(Some(if merges { Self::Merge } else { Self::Rename }))
     }
+}
+
+/// Whether a file was created empty and has not changed. A file that a user emptied is newer than a
+/// copy of its contents.
+fn is_placeholder(head: &Summary, store: &mut dyn Store) -> Result<bool, StoreError> {
+    Ok(head.holds(Kind::File, Digest::of(b""))
+        && matches!(store.lookup(head.id)?, Lookup::Found(it) if it.parents.is_empty()))
 }

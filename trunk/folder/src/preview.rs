@@ -119,6 +119,7 @@ fn action(
         }
         Save::Stale(_) => Some(Action::Hold),
         _ => Some(match Collision::of(file, &trees.heads, config, disk, store, observer)? {
+            Some(Collision::Replace) => Action::Update,
             Some(Collision::Rename) => Action::Conflict,
             None if is_taken || trees.heads.has_below(path) => Action::Conflict,
             None | Some(Collision::Merge) => Action::Upload,

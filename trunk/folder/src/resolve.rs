@@ -115,6 +115,30 @@ impl Pair {
         Change { add, end: vec![lower.id, higher.id] }
     }
 
+    /// The change that replaces a pair whose contents do not merge, if one of the two is empty. The
+    /// other then keeps the name, and there is no conflict copy.
+    pub fn drop_empty(&self, now_ms: u64) -> Option<Change> {
+        let Self { lower, higher, bases } = self;
+        let is_empty = |version: &Version| version.kind == Kind::File && version.size == 0;
+        let contents = if is_empty(higher) && lower.size > 0 {
+            Contents::Lower
+        } else if is_empty(lower) && higher.size > 0 {
+            Contents::Higher
+        } else {
+            return None;
+        };
+        Some(if !bases.is_empty() || lower.file == higher.file {
+            self.resolve(contents, now_ms)
+        } else if contents == Contents::Lower {
+            Change { add: Vec::new(), end: vec![higher.id] }
+        } else {
+            // An older pod may concurrently end `higher` for a conflict copy. Without a new version
+            // here, the path would then have no file.
+            let kept = derived(Version { parents: vec![higher.id], ..higher.clone() }, now_ms);
+            Change { add: vec![kept], end: vec![lower.id, higher.id] }
+        })
+    }
+
     /// The higher version if only it changed an attribute, and otherwise the lower.
     fn side<T: PartialEq>(&self, attribute: impl Fn(&Version) -> &T) -> &Version {
         let had = |side| self.bases.iter().any(|base| attribute(base) == attribute(side));
@@ -229,6 +253,22 @@ mod tests {
         let change = pair.resolve(pair.contents().unwrap(), 0);
         assert_eq!((change.add.len(), change.end), (1, vec![pair.higher.id]));
         assert_eq!(change.add[0].path.as_str(), "a (conflict d3 03030303)");
+    }
+
+    #[test]
+    fn contents_keep_their_path_when_an_older_pod_resolves_the_same_pair_by_id() {
+        for (lower, higher) in [("", "text"), ("text", "")] {
+            let other = Version { file: FileId([5; 16]), ..version(3, &[], "a", higher) };
+            let pair = pair(&[], version(2, &[], "a", lower), other);
+            let changes = [pair.drop_empty(0).unwrap(), pair.resolve(Contents::Both, 0)];
+            let added = changes.iter().flat_map(|change| &change.add);
+            let current = added
+                .chain([&pair.lower, &pair.higher])
+                .filter(|it| changes.iter().all(|change| !change.end.contains(&it.id)));
+            let at_path: Vec<_> =
+                current.filter(|it| it.path.as_str() == "a").map(|it| it.sha256).collect();
+            assert_eq!(at_path, [Digest::of(b"text")]);
+        }
     }
 
     #[test]

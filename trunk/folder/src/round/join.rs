@@ -3,6 +3,7 @@
 use super::Round;
 use super::apply::write_failure;
 use crate::content::{Failure, LocalFile};
+use crate::disk::Expected;
 use crate::join::Collision;
 use rhizome_files::{VersionId, conflict_path};
 
@@ -22,6 +23,13 @@ impl Round<'_> {
                 self.disk.rename(file.path, &copy, file.found.stamp).map_err(write_failure)?;
                 self.requests.touch(copy, false);
                 self.done.conflicts += 1;
+            }
+            Some(Collision::Replace) => {
+                // No version has this id, so a late write to the displaced file becomes a new file.
+                let version = VersionId(self.ids.draw());
+                let expected = Expected { stamp: file.found.stamp, version, at_ms: self.now_ms };
+                self.disk.remove(file.path, expected).map_err(write_failure)?;
+                self.state.displaced_ms = self.now_ms;
             }
         }
         Ok(true)

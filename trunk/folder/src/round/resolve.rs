@@ -80,7 +80,10 @@ impl Round<'_> {
             };
             let contents = if contents == Contents::Both { self.unite(&pair)? } else { contents };
             let is_conflict = contents == Contents::Both;
-            (pair.resolve(contents, self.now_ms), is_conflict)
+            match pair.drop_empty(self.now_ms).filter(|_| is_conflict) {
+                Some(change) => (change, false),
+                None => (pair.resolve(contents, self.now_ms), is_conflict),
+            }
         };
         // Another pod may have written a result already, and the user may have changed it since.
         for version in std::mem::take(&mut change.add) {

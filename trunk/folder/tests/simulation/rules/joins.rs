@@ -1,4 +1,4 @@
-//! Which file keeps a name when a directory joins.
+//! Which file keeps a name when a directory joins, or when one of two files is empty.
 
 use super::{DESK, LAPTOP, Rig};
 use crate::network::Write;
@@ -71,4 +71,56 @@ fn an_old_file_that_is_selected_after_the_join_takes_no_name_either() {
     rig.configure(DESK, |config| config.only.clear());
     rig.sync();
     assert_current_files_kept_their_names(&rig, FILES);
+}
+
+/// Asserts that both devices have exactly the numbered files, each with its own line after `first`.
+#[track_caller]
+fn assert_only_contents_remain(rig: &Rig, first: Line) {
+    for device in [LAPTOP, DESK] {
+        for line in 0..FILES {
+            assert_eq!(rig.read(device, &format!("d/{line}")), Some(vec![first + line]));
+        }
+        assert_eq!(rig.names(device).len(), FILES as usize);
+    }
+}
+
+#[test]
+fn contents_replace_empty_placeholders_whichever_side_joins() {
+    for (empty, full) in [(DESK, LAPTOP), (LAPTOP, DESK)] {
+        let mut rig = Rig::numbered(0);
+        for line in 0..FILES {
+            rig.write(empty, &format!("d/{line}"), &[]);
+            rig.write(full, &format!("d/{line}"), &[line]);
+        }
+        rig.world.borrow_mut().devices[DESK].state.clear();
+        rig.restart(DESK);
+        rig.sync();
+        assert_only_contents_remain(&rig, 0);
+    }
+}
+
+#[test]
+fn an_empty_file_loses_to_concurrent_contents_whether_it_is_new_or_was_emptied() {
+    for existing in [0, FILES as usize] {
+        let mut rig = Rig::numbered(existing);
+        for line in 0..FILES {
+            rig.write(LAPTOP, &format!("d/{line}"), &[]);
+            rig.write(DESK, &format!("d/{line}"), &[100 + line]);
+        }
+        rig.run(DESK);
+        rig.sync();
+        assert_only_contents_remain(&rig, 100);
+    }
+}
+
+#[test]
+fn an_old_copy_does_not_refill_a_file_that_was_emptied() {
+    let mut rig = Rig::with(["a"]);
+    let old = rig.files(DESK).clone();
+    rig.write(LAPTOP, "a", &[]);
+    rig.sync();
+    rig.expire();
+    *rig.files(DESK) = old;
+    rig.sync();
+    assert_eq!((rig.read(LAPTOP, "a"), rig.copies(LAPTOP, "a")), (Some(vec![]), vec![vec![0]]));
 }
