@@ -5,7 +5,7 @@
 //! only on this device. See `docs/decision/folders.md` and `docs/format/vault.md`.
 //!
 //! - Without IO: `note`, `edit`, `naming`, `attachments`, `conflicts`, `conversion`, `catalog`,
-//!   `ledger`
+//!   `ledger`, `mtime`
 //! - Storage: `documents` for the notes, `files` for the folder's real versions
 //! - Directions: `saving` from the disk to the notes, `upkeep` from the notes to the engine
 
@@ -17,6 +17,7 @@ mod documents;
 mod edit;
 mod files;
 mod ledger;
+mod mtime;
 mod naming;
 mod note;
 mod saving;

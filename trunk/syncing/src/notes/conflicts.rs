@@ -5,6 +5,7 @@
 
 use super::attachments::{ATTACHMENTS, linked_version};
 use super::edit::merge;
+use super::mtime::FILE_TIME;
 use super::note::{self, BYTE_ORDER_MARK, DERIVED, Note, PATH, TEXTS, VAULT, assign, put};
 use rhizome_doc::{Conflict, Mutation, Record};
 use rhizome_files::{FileId, RelPath, VersionId, conflict_path, derive_id};
@@ -106,7 +107,8 @@ fn settled_fields(record: &Record) -> Vec<&'static str> {
     let mut names = Vec::from_iter(TEXTS.into_iter().chain([PATH]).filter(is_contested));
     // Otherwise a title or a list of tags may have been typed, and the user decides.
     let derived = if names.is_empty() { &DERIVED[3..] } else { &DERIVED[..] };
-    names.extend(derived.iter().copied().chain([VAULT, BYTE_ORDER_MARK]).filter(is_contested));
+    let own = [VAULT, BYTE_ORDER_MARK, FILE_TIME];
+    names.extend(derived.iter().copied().chain(own).filter(is_contested));
     if is_contested(&ATTACHMENTS) && on_field(record, ATTACHMENTS).all(loses_only_links) {
         names.push(ATTACHMENTS);
     }
@@ -125,7 +127,7 @@ fn choose_path(record: &Record, fields: &Fields, original: Option<&Fields>) -> O
 /// Dismisses what the vault itself wrote to a note that was deleted concurrently.
 fn dismiss_on_deleted(document: &DocPath, record: &Record) -> Settlement {
     let is_own = |conflict: &Conflict| match conflict.field.first().map(String::as_str) {
-        Some(VAULT) => true,
+        Some(VAULT | FILE_TIME) => true,
         Some(PATH) => on_field(record, VAULT).any(|mark| mark.stamp == conflict.stamp),
         Some(ATTACHMENTS) => loses_only_links(conflict),
         _ => false,

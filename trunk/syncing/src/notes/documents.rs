@@ -1,14 +1,12 @@
 //! Reads and writes the documents of `notes`, and their history.
 
 use super::conflicts::{History, is_lost_deletion, is_lost_text};
-use super::note::{TEXTS, revision};
+use super::note::{assigns_text, revision};
 use crate::store::{Condition, store_error};
 use rhizome_api::conflict::ResolveRequest;
 use rhizome_api::data::VersionRequest;
 use rhizome_api::{ApiError, Problem};
-use rhizome_doc::{
-    Batch, Conflict, Documents, FieldOp, HistoryEntry, Mutation, Op, Record, Summary, Why,
-};
+use rhizome_doc::{Batch, Conflict, Documents, HistoryEntry, Mutation, Record, Summary, Why};
 use rhizome_files::NOTES;
 use rhizome_folder::StoreError;
 use rhizome_handlers::{EditGuard, Platform, conflict, history, write};
@@ -80,13 +78,7 @@ impl Write {
         record: Option<&Record>,
         mutations: Vec<Mutation>,
     ) -> Option<Self> {
-        let overwrites = |mutation: &Mutation| match &mutation.op {
-            Op::Update(ops) => ops.iter().any(|(field, op)| {
-                !matches!(op, FieldOp::Edit(_)) && TEXTS.contains(&field.names()[0].as_str())
-            }),
-            Op::Set { .. } | Op::Delete => true,
-        };
-        let revision = mutations.iter().any(overwrites).then(|| record.map_or(0, revision));
+        let revision = mutations.iter().any(assigns_text).then(|| record.map_or(0, revision));
         (!mutations.is_empty()).then(|| Self { document: document.clone(), mutations, revision })
     }
 }

@@ -4,6 +4,7 @@
 //! and its `SharedVersion`. `docs/format/vault.md` describes the file.
 
 use super::edit::Base;
+use super::mtime;
 use super::note::{self, Note, revision};
 use rhizome_block::{Cid, Codec, kind};
 use rhizome_doc::Record;
@@ -322,6 +323,13 @@ impl Ledger {
         let replaced = current.filter(|it| Some(&it.base.note) != note.as_ref()).cloned();
         let previous = states.last().map(|last| (last.id, last.executable));
         let is_same_file = last.is_some_and(|it| Some(&it.base.note) == note.as_ref());
+        // An app that rewrites the document can repeat the old time, which would hide the change.
+        let is_stale = |time_ms: &i64| {
+            states.last().zip(note.as_ref()).is_some_and(|(last, note)| {
+                last.mtime_ms == *time_ms && last.base.note.texts != note.texts
+            })
+        };
+        let stated_ms = mtime::stated_ms(record).filter(|time_ms| !is_stale(time_ms));
         let used = last.filter(|_| is_same_file).map_or(0, |last| last.used);
 
         let entry = self.entries.entry(document.clone()).or_default();
@@ -345,7 +353,7 @@ impl Ledger {
                     file,
                     parent,
                     phase: Phase::Current,
-                    mtime_ms: i64::try_from(seen_ms).unwrap_or_default(),
+                    mtime_ms: stated_ms.or(i64::try_from(seen_ms).ok()).unwrap_or_default(),
                     executable: previous.is_some_and(|(_, executable)| executable),
                     device: device.to_owned(),
                     first_ms: record.created_ms,

@@ -1,6 +1,6 @@
 //! A note as a Markdown file and as the fields of a document. No IO.
 
-use rhizome_doc::{FieldOp, Record};
+use rhizome_doc::{FieldOp, Mutation, Op, Record};
 use rhizome_files::{Digest, NOTES, RelPath};
 pub(super) use rhizome_folder::notes::{is_note_path, may_be_note};
 use rhizome_import::{Field, note_fields, note_path, note_text};
@@ -162,4 +162,22 @@ pub(super) fn field(name: &str) -> FieldPath {
 /// The operation that sets or removes a field.
 pub(super) fn assign(name: &str, value: Option<Value>) -> (FieldPath, FieldOp) {
     (field(name), value.map_or(FieldOp::DeleteField, FieldOp::Assign))
+}
+
+/// Whether a mutation replaces or deletes the document, or has an operation that `is_meant`.
+pub(super) fn writes(mutation: &Mutation, is_meant: impl Fn(&str, &FieldOp) -> bool) -> bool {
+    match &mutation.op {
+        Op::Update(ops) => ops.iter().any(|(field, op)| is_meant(field.names()[0].as_str(), op)),
+        Op::Set { .. } | Op::Delete => true,
+    }
+}
+
+/// Whether a mutation edits or assigns a text.
+pub(super) fn changes_text(mutation: &Mutation) -> bool {
+    writes(mutation, |name, _| TEXTS.contains(&name))
+}
+
+/// Whether a mutation assigns a text, which hides concurrent edits.
+pub(super) fn assigns_text(mutation: &Mutation) -> bool {
+    writes(mutation, |name, op| TEXTS.contains(&name) && !matches!(op, FieldOp::Edit(_)))
 }

@@ -6,7 +6,8 @@ use super::conversion::{as_own_file, replaces};
 use super::documents::Write;
 use super::edit::{Actor, Base, Saved, Target, is_similar};
 use super::ledger::placeholder;
-use super::note::{self, BODY, DERIVED, Note, revision};
+use super::mtime::{FILE_TIME, mark_saved};
+use super::note::{self, BODY, DERIVED, Note, changes_text, revision};
 use rhizome_doc::{Mutation, Record};
 use rhizome_files::{FileId, Kind, Version, VersionId, derive_id};
 use rhizome_folder::{Change, StoreError};
@@ -71,6 +72,7 @@ impl Vault {
         document: &DocPath,
         record: Option<&Record>,
         note: &Note,
+        mtime_ms: Option<i64>,
     ) -> Mutation {
         let mut fields =
             record.and_then(|_| self.notes.before_deletion(document)).unwrap_or_default();
@@ -81,6 +83,7 @@ impl Vault {
             fields.retain(|name, _| name == note::VAULT);
             note.write_into(&mut fields);
         }
+        note::put(&mut fields, FILE_TIME, mtime_ms.map(Value::Int));
         Mutation::set(document.clone(), fields)
     }
 
@@ -209,15 +212,18 @@ impl Vault {
             let path = stated.as_ref().or(self.catalog.path(&document)).unwrap_or(&note.path);
             Some((record, Note::of(path, fields)))
         });
+        let mtime_ms = Some(version.mtime_ms);
         let saved = if let Some((record, current)) = &current {
             let target = Target { document: &document, record, current };
             let actor = self.budget.actor(&document, plan.now_ms, plan.own_actor);
             let base = base.or_else(|| {
                 (current.texts == note.texts).then(|| Base::of(current.clone(), record))
             });
-            base.and_then(|base| target.save(&base, &note, actor, &|it| self.notes.allows(it)))
+            let saved =
+                base.and_then(|base| target.save(&base, &note, actor, &|it| self.notes.allows(it)));
+            saved.map(|saved| dated(saved, target, version.mtime_ms))
         } else {
-            let mutations = vec![self.creation(&document, record.as_ref(), &note)];
+            let mutations = vec![self.creation(&document, record.as_ref(), &note, mtime_ms)];
             Some(Saved { mutations, base: Base::plain(note.clone()) })
         };
         let Saved { mutations, base } = match saved {
@@ -228,7 +234,7 @@ impl Vault {
                 plan.documents.insert(document.clone());
                 let is_there = existing.as_ref().is_some_and(|it| it.value.is_some());
                 let creation =
-                    (!is_there).then(|| self.creation(&copy, existing.as_ref(), &copied));
+                    (!is_there).then(|| self.creation(&copy, existing.as_ref(), &copied, mtime_ms));
                 Saved { mutations: Vec::from_iter(creation), base: Base::plain(note) }
             }
         };
@@ -313,4 +319,12 @@ impl Vault {
         };
         is_similar(&imported, note).then(|| Base::plain(imported))
     }
+}
+
+/// Adds the file's modification time to a save that changes the text.
+pub(super) fn dated(mut saved: Saved, target: Target<'_>, mtime_ms: i64) -> Saved {
+    if saved.mutations.iter().any(changes_text) {
+        saved.mutations.push(mark_saved(target.document, target.record, mtime_ms));
+    }
+    saved
 }

@@ -10,6 +10,7 @@ use super::edit::{Target, removes_much};
 use super::ledger::{State, has_landed};
 use super::naming::{self, free_path, is_retitled};
 use super::note::{self, Note, PATH, VAULT, assign};
+use super::saving::dated;
 use crate::store::has_conflict_name;
 use rhizome_doc::{Mutation, Record};
 use rhizome_files::{FileId, RelPath, Version, VersionId};
@@ -187,7 +188,7 @@ impl Vault {
         let mut mutations = Vec::new();
         for (copy, note) in settlement.copies {
             if self.notes.record(&copy)?.is_none() {
-                mutations.push(self.creation(&copy, None, &note));
+                mutations.push(self.creation(&copy, None, &note, None));
                 pass.next.insert(copy);
             }
         }
@@ -385,9 +386,12 @@ impl Vault {
             let mutations = match &current {
                 Some((record, current)) => {
                     let target = Target { document: &document, record, current };
-                    target.replace(&note, &|it| self.notes.allows(it)).mutations
+                    let saved = target.replace(&note, &|it| self.notes.allows(it));
+                    dated(saved, target, version.mtime_ms).mutations
                 }
-                None => vec![self.creation(&document, record.as_ref(), &note)],
+                None => {
+                    vec![self.creation(&document, record.as_ref(), &note, Some(version.mtime_ms))]
+                }
             };
             writes.extend(Write::new(&document, record.as_ref(), mutations));
             absorbed.insert(document, version.id);

@@ -8,6 +8,7 @@ use rhizome_api::text::EditRequest;
 use rhizome_api::{DataExport, TextEdit};
 use serde_json::{Value as Json, json};
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, UNIX_EPOCH};
 
 const NOTES: &[&str] = &["--notes"];
 
@@ -387,4 +388,31 @@ async fn a_space_has_a_vault_too() {
     ana.files.receives("Food.md", "Pizza").await;
     assert!(run(&ana, "data query notes --space Trip").to_string().contains("Rome, Pisa"));
     assert_eq!(notes(&ana).await.len(), 0, "the private notes are separate");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn notes_keep_their_modification_times() {
+    let world = World::new();
+    let (laptop, desk, _cloud) = unsynced_pair(&world).await;
+    let modified = || std::fs::metadata(desk.files.path("old.md")).unwrap().modified().unwrap();
+    let save = |text: &str, seconds: u64| {
+        let (draft, time) = (world.dir().join("draft"), UNIX_EPOCH + Duration::from_secs(seconds));
+        std::fs::write(&draft, text).unwrap();
+        std::fs::File::options().write(true).open(&draft).unwrap().set_modified(time).unwrap();
+        std::fs::rename(draft, laptop.files.path("old.md")).unwrap();
+        time
+    };
+    let created = save("first", 1_500_000_000);
+    laptop.add(NOTES);
+    desk.join(&[]).await;
+    desk.files.receives("old.md", "first").await;
+    assert_eq!(modified(), created);
+
+    let older = save("an older text", 1_400_000_000);
+    desk.files.receives("old.md", "an older text").await;
+    assert_eq!(modified(), older);
+
+    type_into(&laptop, "old.md", "typed today").await;
+    desk.files.receives("old.md", "typed today").await;
+    assert!(modified() > created);
 }
