@@ -101,6 +101,13 @@ impl Engine {
         }
     }
 
+    /// The selected paths. A round changes them when selected files move. The caller must then
+    /// store them before the next round, and pass them to [`Engine::configure`] from then on.
+    #[must_use]
+    pub fn selection(&self) -> &[RelPath] {
+        &self.config.only
+    }
+
     /// Decides on the deletions that are held in the next round. It is dropped if that one pauses.
     pub fn decide(&mut self, decision: Decision) {
         self.requests.decision = Some(decision);
@@ -131,7 +138,11 @@ impl Engine {
         if now_ms.saturating_add(CLOCK_STEP_MS_MAX) < std::mem::replace(&mut self.last_ms, now_ms) {
             self.state = None;
         }
-        let pause = match self.run(disk, store, observer, now_ms) {
+        let result = self.run(disk, store, observer, now_ms);
+        if let Some(only) = self.requests.selection.take() {
+            self.config.only = only;
+        }
+        let pause = match result {
             Ok(report) => {
                 self.failing_since_ms = None;
                 return report;

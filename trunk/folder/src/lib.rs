@@ -17,6 +17,7 @@ mod ids;
 mod join;
 mod local;
 mod merge;
+mod moves;
 pub mod notes;
 mod plan;
 mod preview;

@@ -46,6 +46,8 @@ pub(crate) struct Missing {
     pub ready_ms: u64,
     /// Whether the user has confirmed the deletion.
     pub confirmed: bool,
+    /// Whether the unselected parts of the disk were searched for it.
+    pub searched: bool,
 }
 
 /// The differences. A path is in at most one of `changed`, `missing` and `opaque`.

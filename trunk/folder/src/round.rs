@@ -11,6 +11,7 @@ mod leave;
 mod resolve;
 mod save;
 pub(crate) mod scan;
+mod selection;
 
 use crate::agreed::Entry;
 use crate::config::Config;
@@ -35,6 +36,8 @@ pub(crate) struct Requests {
     pub decision: Option<Decision>,
     pub contents_arrived: bool,
     pub flush: bool,
+    /// The selection after a move, which applies from the next round on.
+    pub selection: Option<Vec<RelPath>>,
     everything: bool,
     touched: BTreeMap<RelPath, ()>,
     written: BTreeSet<RelPath>,
@@ -82,7 +85,14 @@ impl Round<'_> {
         }
         self.state.follow(self.store)?;
         self.scan()?;
-        let phases = [Self::save, Self::delete, Self::resolve, Self::apply, Self::check_displaced];
+        let phases = [
+            Self::save,
+            Self::follow_local_moves,
+            Self::delete,
+            Self::resolve,
+            Self::apply,
+            Self::check_displaced,
+        ];
         for phase in phases {
             if self.requests.everything || self.observer.is_cancelled() {
                 break;
@@ -106,7 +116,7 @@ impl Round<'_> {
     }
 
     fn deadline_ms(&self) -> u64 {
-        let State { trees, queue, unresolved, displaced_ms, .. } = &*self.state;
+        let State { trees, queue, unresolved, moves, displaced_ms, .. } = &*self.state;
         if !queue.ready.is_empty() || !queue.arriving.is_empty() {
             return self.now_ms;
         }
@@ -119,7 +129,7 @@ impl Round<'_> {
         let missing = missing.map(|it| it.ready_ms).filter(|at_ms| is_free || *at_ms > self.now_ms);
         let waits = queue.waiting.values().chain(unresolved.values()).map(|wait| wait.retry_ms);
         let rechecks = trees.local.rechecks.values().copied();
-        let times = changed.chain(missing).chain(waits).chain(rechecks);
+        let times = changed.chain(missing).chain(waits).chain(rechecks).chain(moves.deadline_ms());
         times.fold(self.full_scan_ms().min(*displaced_ms), u64::min)
     }
 

@@ -7,6 +7,7 @@ use crate::disk::{Disk, DiskError, DisplacedId, Marker};
 use crate::heads::{Heads, Summary};
 use crate::ids::Ids;
 use crate::local::Local;
+use crate::moves::Moves;
 use crate::plan::Trees;
 use crate::queue::{Queue, Wait};
 use crate::rate::Rates;
@@ -23,6 +24,7 @@ pub(crate) struct State {
     pub trees: Trees,
     pub queue: Queue,
     pub rates: Rates,
+    pub moves: Moves,
     /// Resolutions that wait for contents, by the lower version.
     pub unresolved: BTreeMap<VersionId, Wait>,
     pub displaced: BTreeMap<DisplacedId, Watch>,
@@ -55,6 +57,7 @@ impl State {
             trees: Trees { heads, local, agreed, ended: BTreeMap::new() },
             queue: Queue::default(),
             rates: Rates::default(),
+            moves: Moves::default(),
             unresolved: BTreeMap::new(),
             displaced: BTreeMap::new(),
             displaced_ms: 0,
@@ -212,7 +215,7 @@ impl State {
             local.changed.iter().filter(|(path, it)| it.is_pending() && !is_blocked(path));
         let deleted = local.missing().values().filter(|missing| missing.confirmed || !is_holding);
         let waits = self.queue.waiting.values().chain(self.unresolved.values());
-        let queued = self.queue.ready.len() + self.queue.arriving.len();
+        let queued = self.queue.ready.len() + self.queue.arriving.len() + self.moves.deferred();
         let failed: BTreeSet<_> =
             self.reasons().filter(|(_, why)| why.is_failure()).map(|(path, _)| path).collect();
         Report {

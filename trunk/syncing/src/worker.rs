@@ -178,6 +178,14 @@ fn step(
         None => Box::new(Session::open(node, worker, entry, replica, config.clone())?),
     };
     session.round(node, worker, config, inbox);
+    if session.only() != entry.only {
+        Folders::of(node).update(entry.key, |stored| {
+            // A selection that the user made during the round wins.
+            if stored.only == entry.only {
+                stored.only = session.only().to_vec();
+            }
+        })?;
+    }
     Ok(Some(session))
 }
 

@@ -12,5 +12,6 @@ pub mod harness;
 mod hazards;
 mod notes;
 mod replicas;
+mod selection;
 mod shared;
 mod unsaved;

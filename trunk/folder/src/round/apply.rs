@@ -16,6 +16,9 @@ use std::collections::BTreeSet;
 impl Round<'_> {
     pub(super) fn apply(&mut self) -> Result<(), Pause> {
         self.state.queue.wake_due(self.now_ms);
+        if self.follow_incoming_moves() {
+            return Ok(());
+        }
         let mut leaving = Vec::new();
         for path in std::mem::take(&mut self.state.queue.ready) {
             self.state.queue.held.remove(&path);
@@ -26,7 +29,9 @@ impl Round<'_> {
             }
         }
         self.leave(leaving)?;
-        self.arrive()
+        self.arrive()?;
+        self.finish_moves();
+        Ok(())
     }
 
     /// Plans a path, and handles the plans that do not touch the disk.

@@ -178,7 +178,8 @@ impl Round<'_> {
                 forgotten.push(path.clone());
             } else {
                 let ready_ms = self.now_ms + self.config.limits.quiet_ms;
-                let new = Missing { sha256: entry.version.sha256, ready_ms, confirmed: false };
+                let sha256 = entry.version.sha256;
+                let new = Missing { sha256, ready_ms, confirmed: false, searched: false };
                 local.insert_missing(path.clone(), before.get(path).copied().unwrap_or(new));
             }
         }

@@ -3,6 +3,7 @@
 mod deletions;
 mod files;
 mod joins;
+mod moves;
 mod recovery;
 
 use crate::network::{HOST, Write};
@@ -144,7 +145,10 @@ impl Rig {
         self.engine(device);
         let now_ms = self.world.borrow().now_ms;
         let [mut disk, mut store] = [Handle { world: &self.world, device }; 2];
-        self.engines[device].as_mut().unwrap().round(&mut disk, &mut store, observer, now_ms)
+        let engine = self.engines[device].as_mut().unwrap();
+        let report = engine.round(&mut disk, &mut store, observer, now_ms);
+        self.configs[device].only = engine.selection().to_vec();
+        report
     }
 
     /// Runs one device for five seconds, without the network.

@@ -7,7 +7,7 @@ use crate::notes::{Vault, VaultWatch};
 use crate::store::{Condition, ConflictCopies, Contents, PodStore, Recovery};
 use rhizome_api::{ApiError, Problem};
 use rhizome_directory::Directory;
-use rhizome_files::{Folder, KEEP_DAYS_DEFAULT};
+use rhizome_files::{Folder, KEEP_DAYS_DEFAULT, RelPath};
 use rhizome_folder::{Config, Engine, Observer, Progress, Report, Store};
 use rhizome_handlers::files::{find_folder, save_folder};
 use rhizome_home::blocking::lock;
@@ -161,6 +161,11 @@ impl Session {
 
     pub const fn recovery(&self) -> &Recovery {
         &self.recovery
+    }
+
+    /// The selection, which follows selected files when they move.
+    pub fn only(&self) -> &[RelPath] {
+        self.engine.selection()
     }
 
     /// When the next round is due, in Unix milliseconds.
