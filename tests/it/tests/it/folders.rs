@@ -14,4 +14,5 @@ mod notes;
 mod replicas;
 mod selection;
 mod shared;
+mod unrelated;
 mod unsaved;

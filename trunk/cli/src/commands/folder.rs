@@ -4,6 +4,7 @@ mod expire;
 mod history;
 mod locate;
 pub(super) mod time;
+mod unrelated;
 pub(super) mod unsaved;
 mod wait;
 
@@ -241,6 +242,7 @@ async fn add(args: AddArgs, context: &Context) -> Result<(), ApiError> {
     // A link to a directory gives the folder the name that the user typed.
     let typed = args.directory.file_name().filter(|name| dir.file_name() != Some(name));
     let typed = typed.and_then(|name| name.to_str()).map(str::to_owned);
+    let is_named = args.name.is_some();
     let request = AddRequest {
         only: locate::selection(&args.only, Some(&dir))?,
         dir: absolute(&dir)?,
@@ -249,6 +251,9 @@ async fn add(args: AddArgs, context: &Context) -> Result<(), ApiError> {
         dry_run: args.dry_run,
     };
     let client = context.client().await?;
+    if !is_named && !args.dry_run {
+        unrelated::confirm_join(&request, &client, context).await?;
+    }
     let spinner = args.dry_run.then(|| Progress::spinner(context, "comparing files"));
     let (added, warnings) = client.call::<api::FolderAdd>(&request).await?;
     drop(spinner);
