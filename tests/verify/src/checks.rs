@@ -3,7 +3,7 @@
 use crate::build::{self, workspace};
 use crate::step::{Outcome, Step, all, combine};
 use crate::tool::Tool::{self, Chromium, Node, Packages, WasmTarget};
-use crate::{Options, firestore, fuzz, js, mixed, platforms, rust, sim, web};
+use crate::{Options, firestore, fuzz, household, js, mixed, platforms, rust, sim, web};
 use std::path::Path;
 
 /// One check.
@@ -183,6 +183,13 @@ pub const CHECKS: &[Check] = &[
         daily: false,
         needs: &[WasmTarget, Node, SDK, CONSOLE, Chromium],
         run: js::story,
+    },
+    Check {
+        name: "household",
+        about: "random user steps and faults test the claims of real pods",
+        daily: false,
+        needs: &[Node],
+        run: household::run,
     },
     Check {
         name: "arm",

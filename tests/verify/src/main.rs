@@ -8,6 +8,7 @@ mod build;
 mod checks;
 mod firestore;
 mod fuzz;
+mod household;
 mod js;
 mod mixed;
 mod network;
@@ -40,7 +41,7 @@ pub struct Options {
     stop: bool,
     /// A skip for a missing tool is a failure.
     strict: bool,
-    /// Seeds of the simulator or of a stress run, instead of the default ones.
+    /// Seeds of the simulator, the household test or a stress run, instead of the default ones.
     seeds: Option<(u64, u64)>,
     /// The number of slots in the queue, instead of the default.
     jobs: Option<usize>,
@@ -68,7 +69,7 @@ cargo verify list                  list the checks
   FILTER         part of a test's name or of a test file's path; commas separate alternatives
   --stop         stop at the first failure
   --strict       fail instead of skipping when a tool is missing
-  --seeds A..B   seeds for `sim`, `planted` and `stress`
+  --seeds A..B   seeds for `sim`, `planted`, `household` and `stress`
   --jobs N       run at most N tests at a time (default: four per core)";
 
 fn main() -> ExitCode {
@@ -264,7 +265,16 @@ mod tests {
         assert_eq!(options, Options::default());
         let (nightly, options) = names(ask(&["nightly"]).unwrap());
         let only_nightly = [
-            "engines", "install", "story", "arm", "release", "minimal", "mixed", "planted", "fuzz",
+            "engines",
+            "install",
+            "story",
+            "household",
+            "arm",
+            "release",
+            "minimal",
+            "mixed",
+            "planted",
+            "fuzz",
         ];
         assert_eq!(nightly, [&every_day[..], &only_nightly].concat());
         assert!(options.long);

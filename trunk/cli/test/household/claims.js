@@ -1,0 +1,134 @@
+// What the product claims, and how the test checks each claim. A check returns its violations.
+
+import { basename } from 'node:path';
+import { until } from '../../../console/test/pod.js';
+import { AREAS, isFolder, readArea, readDirectory, readFolder } from './areas.js';
+
+export class Violation extends Error {
+  constructor(claim, problems, details = '') {
+    super([`violated: ${CLAIMS[claim].says}`, ...problems.slice(0, 20)].join('\n  ') + details);
+    this.claim = claim;
+  }
+}
+
+/** A claim with `isEventual` is checked repeatedly, until it holds or the wait times out. */
+export const CLAIMS = {
+  running: { says: 'no pod exits by itself', check: crashed },
+  written: { says: 'a user wrote each line', check: invented },
+  converged: { says: 'without faults, pods get every write', check: diverged, isEventual: true },
+  direct: { says: 'connected pods converge without the host', check: diverged, isEventual: true },
+  green: { says: 'green data survives one lost machine', check: diverged, isEventual: true },
+  left: { says: 'leaving a space sends its files first', check: diverged, isEventual: true },
+  restored: { says: 'a restored file is on the disk', check: notRestored, isEventual: true },
+  newest: { says: 'no older text displaces a newer one', check: onEachArea('displaced') },
+  deleted: { says: 'deleted and replaced text stays gone', check: onEachArea('returned') },
+  complete: { says: 'a backup, pin or export that exits with 0 has everything', check: omitted },
+  partial: { says: 'one that exits with 9 lacks exactly the paths that it names', check: misnamed },
+  private: { says: 'only its readers can read a write', check: leaked },
+  recovers: { says: 'when faults stop, status turns green', check: notGreen, isEventual: true },
+  hint: { says: 'at most three hints in a row end a condition', check: tooManyHints },
+};
+
+const HINTS_MAX = 3;
+
+/** Counts a claim as tested, and throws a `Violation` unless it holds. */
+export async function verify(world, claim, subject = {}) {
+  const { check, isEventual } = CLAIMS[claim];
+  world.tested.set(claim, (world.tested.get(claim) ?? 0) + 1);
+  let problems;
+  const holds = async () => (problems = await check(world, subject)).length === 0;
+  if (!isEventual) {
+    if (await holds()) return;
+    throw new Violation(claim, problems);
+  }
+  await until(claim, holds).catch((error) => {
+    const isTimeout = error.message.startsWith(`timed out waiting until ${claim}`);
+    throw isTimeout ? new Violation(claim, problems, `\n${error.message}`) : error;
+  });
+}
+
+function crashed(world) {
+  const hasExited = ({ child }) => child.exitCode !== null || child.signalCode !== null;
+  return world.everyone.filter((pod) => pod.isUp && hasExited(pod)).map(({ role }) => role);
+}
+
+const prefixed = (pod, area, problems) => problems.map((it) => `${pod.role}, ${area}: ${it}`);
+
+function invented(world) {
+  return world.computers.flatMap((pod) =>
+    pod.areas.filter(isFolder).flatMap((area) =>
+      prefixed(pod, area, world.oracle.invented(readFolder(pod, area)))));
+}
+
+/**
+ * The holders of each area must have equal trees, with every live marker for which `isDue` holds.
+ * `advance` does what a waiting user would do.
+ */
+async function diverged(world, { areas = Object.keys(AREAS), isDue = () => true, advance }) {
+  await advance();
+  // An invented line replaces live markers, and waiting would not bring them back.
+  const inventions = invented(world);
+  if (inventions.length > 0) throw new Violation('written', inventions);
+  const problems = [];
+  for (const area of areas) {
+    const pods = world.holdersOf(area);
+    const trees = await Promise.all(pods.map((pod) => readArea(pod, area)));
+    for (const [index, tree] of trees.entries()) {
+      const missing = world.oracle.missing(area, tree).filter(isDue);
+      const paths = [...new Set([...tree.keys(), ...trees[0].keys()])];
+      const differing = paths.filter((path) => !isSame(tree.get(path), trees[0].get(path)));
+      problems.push(...prefixed(pods[index], area, [
+        ...missing.map((marker) => `lacks ${world.oracle.describe(marker)}`),
+        ...differing.map((path) => `${path} differs from ${pods[0].role}`),
+      ]));
+    }
+  }
+  return problems;
+}
+
+const isSame = (one, other) => Boolean(one && other && one.equals(other));
+
+function notRestored(world, { pod, area, markers }) {
+  const missing = world.oracle.missing(area, readFolder(pod, area));
+  return missing.filter((it) => markers.includes(it)).map((it) => world.oracle.describe(it));
+}
+
+/** Applies a method of the oracle to the trees on which all devices agree. */
+function onEachArea(method) {
+  return (world, { trees }) =>
+    [...trees].flatMap(([area, tree]) => world.oracle[method](tree).map((it) => `${area}: ${it}`));
+}
+
+/** `files` are those that the pod had, and `found` is the set of markers in its copy. */
+const isOmitted = (found) => ({ markers }) => markers.some((marker) => !found.has(marker));
+
+function omitted(_, { files, found }) {
+  return files.filter(isOmitted(found)).map(({ area, path }) => `it lacks ${area}/${path}`);
+}
+
+/** File names are unique. The name of a paused folder stands for all of its files. */
+function misnamed(_, { pod, files, found, output }) {
+  const problems = files.flatMap((file) => {
+    const [{ area, path }, isNamed] = [file, output.includes(basename(file.path))];
+    if (!isOmitted(found)(file)) return isNamed ? [`it names ${area}/${path}, but has it`] : [];
+    const isCovered = isNamed || (pod.paused.has(area) && output.includes(area));
+    return isCovered ? [] : [`it lacks ${area}/${path}, and does not name it`];
+  });
+  return problems.length > 0 ? [...problems, output.slice(-2_000)] : [];
+}
+
+/** `places` are pairs of a person and a directory that this person can read. */
+function leaked({ oracle }, { places }) {
+  return places.flatMap(([person, root]) =>
+    [...readDirectory(root)].flatMap(([path, bytes]) =>
+      oracle.leaked(person, bytes).map((it) => `${person}, ${path}: ${oracle.describe(it)}`)));
+}
+
+async function notGreen(_, { pod, advance }) {
+  const { isGreen, advice } = await advance();
+  return isGreen ? [] : [`${pod.role}: ${advice}`];
+}
+
+function tooManyHints(_, { hints }) {
+  return hints.length > HINTS_MAX ? hints : [];
+}

@@ -1,0 +1,135 @@
+// What goes wrong. The rows have the form of those in `steps.js`.
+
+import assert from 'node:assert/strict';
+import { cpSync, rmSync } from 'node:fs';
+import { folderWith, until } from '../../../console/test/pod.js';
+import { AREAS, SPACE, directory, isFolder, readFolder } from './areas.js';
+import { PARTIAL, attempt, isSaved, run, scan, verdict } from './commands.js';
+import { heal, reconnect } from './heal.js';
+import { PHOTO_BYTES } from './oracle.js';
+import { sync } from './steps.js';
+import { joinFolder } from './world.js';
+
+export const FAULTS = {
+  stop: { weight: 2, args: ['machine'], run: stopWith('SIGTERM') },
+  kill: { weight: 2, args: ['machine'], run: stopWith('SIGKILL') },
+  start: { weight: 2, args: ['machine'], isAlways: true, run: start },
+  quota: { weight: 1, args: [], run: tightenQuota },
+  copyDirectory: { weight: 2, args: ['pod', 'folder'], run: copyDirectory },
+  putBack: { weight: 2, args: ['pod'], run: putBack },
+  loseDevice: { weight: 1, args: ['pod', 'wait'], run: loseDevice },
+  loseHost: { weight: 1, args: ['wait'], run: loseHost },
+};
+
+const COPY_OPTIONS = { recursive: true, preserveTimestamps: true };
+
+function stopWith(signal) {
+  return async (world, { machine }) => {
+    if (!machine.isUp) return undefined;
+    await world.stop(machine, signal);
+    return 'stopped';
+  };
+}
+
+async function start(world, { machine }) {
+  if (machine.isUp) return undefined;
+  await world.start(machine);
+  return 'started';
+}
+
+/** Leaves Ana space for about two more photos. */
+async function tightenQuota(world) {
+  if (world.isQuotaTight) return undefined;
+  const { host, laptop, desktop } = world.pods;
+  await world.start(host);
+  const { tenants } = await host.ask('admin.tenant.list');
+  const bytes = tenants.find(({ label }) => label === 'Ana').bytes + 2 * PHOTO_BYTES;
+  await world.setQuota(bytes);
+  for (const pod of [laptop, desktop].filter(({ isUp }) => isUp)) {
+    await until(`${pod.role} knows its quota`, async () =>
+      (await pod.ask('peer.list')).peers.some((peer) => (peer.quota_bytes ?? Infinity) <= bytes));
+  }
+  return `${bytes} bytes`;
+}
+
+/** Runs `action` on a stopped pod, if the pod has saved all of the directory. */
+async function whileStopped(world, pod, area, action) {
+  if (pod.only.has(area) || !(await isSaved(pod, area))) return undefined;
+  await world.stop(pod);
+  action();
+  await world.start(pod);
+  await scan(pod);
+  return area;
+}
+
+/** Copies a directory with its `.rhizome`, as a system backup does. */
+async function copyDirectory(world, { pod, area }) {
+  const copy = await folderWith('copy');
+  return whileStopped(world, pod, area, () => {
+    cpSync(directory(pod, area), copy, COPY_OPTIONS);
+    pod.copies.set(area, copy);
+  });
+}
+
+/** Replaces a directory with the pod's oldest copy. */
+async function putBack(world, { pod }) {
+  const [area, copy] = [...pod.copies].find(([name]) => pod.areas.includes(name)) ?? [];
+  return area && whileStopped(world, pod, area, () => {
+    rmSync(directory(pod, area), { recursive: true });
+    cpSync(copy, directory(pod, area), COPY_OPTIONS);
+    pod.copies.delete(area);
+  });
+}
+
+/** Whether each pod is green, right after a scan or, with `wait`, after a sync. */
+async function areGreen(world, pods, wait) {
+  if (pods.some(({ isUp }) => !isUp)) return false;
+  for (const pod of pods) await (wait && world.hasWorkingHost ? sync(pod) : scan(pod));
+  return (await Promise.all(pods.map(verdict))).every(({ isGreen }) => isGreen);
+}
+
+/** Healing at once keeps a second loss from adding to the first, which green does not cover. */
+async function healAfterLoss(world, wasGreen) {
+  await heal(world, wasGreen ? 'green' : 'converged');
+  return wasGreen ? 'it was green' : 'it was not green';
+}
+
+/** Destroys a computer with its directories, and restores a new one from the host. */
+async function loseDevice(world, { pod: lost, wait }) {
+  const wasGreen = await areGreen(world, [lost], wait);
+  await world.destroy(lost);
+  if (!wasGreen) world.oracle.waive(world.oracle.unsettled(lost.role));
+  const pod = await world.newComputer(lost.role);
+  world.pods[lost.role] = Object.assign(pod, { name: world.uniqueName('new'), areas: lost.areas });
+  await reconnect(world);
+  const restore = `recovery restore --incomplete --name ${pod.name} --retire ${lost.name}`;
+  const flags = ['--kind', 'laptop', '--peer', world.pods.host.listen, ...world.words[pod.person]];
+  const { code, report } = await attempt(pod, restore, ...flags);
+  assert.ok(code === 0 || code === PARTIAL, report);
+  for (const area of pod.areas.filter(isFolder)) await joinFolder(pod, area);
+  return healAfterLoss(world, wasGreen);
+}
+
+/** Destroys the host, and replaces it at the same address as `docs/guide/move.md` describes. */
+async function loseHost(world, { wait }) {
+  const wasGreen = await areGreen(world, world.computers, wait);
+  const { host: lost, laptop, desktop, ben } = world.pods;
+  await world.destroy(lost);
+  for (const area of wasGreen ? [] : Object.keys(AREAS).filter(isFolder)) {
+    const files = world.holdersOf(area).flatMap((pod) => [...readFolder(pod, area).values()]);
+    world.oracle.waive(world.oracle.missing(area, new Map(files.entries())));
+  }
+  await world.newHost(lost.listen);
+  world.isQuotaTight = false;
+  await reconnect(world);
+  for (const pod of [laptop, ben]) {
+    const { peers: [old] } = await pod.ask('peer.list');
+    await run(pod, 'peer add', await world.invitation(pod.person));
+    await run(pod, 'peer remove', old.device.name, ...world.words[pod.person]);
+  }
+  // This is refused if the desktop has already learned of the new host from the laptop.
+  await attempt(desktop, 'peer add', lost.listen);
+  await run(laptop, 'space reform --anyway', SPACE);
+  if (ben.areas.includes('Shared')) await world.inviteBen();
+  return healAfterLoss(world, wasGreen);
+}

@@ -1,0 +1,68 @@
+// Plays a script in a new household.
+
+import assert from 'node:assert/strict';
+import { AREAS, isFolder } from './areas.js';
+import { verify } from './claims.js';
+import { audit } from './copies.js';
+import { create } from './edits.js';
+import { heal } from './heal.js';
+import { ROWS, parse } from './script.js';
+import { World } from './world.js';
+
+/**
+ * Returns how often each claim was tested. After a failure, it also returns the error and the lines
+ * up to the failing one. What it passes to `log` is itself a script.
+ */
+export async function play(lines, log) {
+  const [world, played] = [new World(), []];
+  const timed = async (title, action) => {
+    log(title);
+    const startMs = performance.now();
+    const note = (await action()) ?? 'skipped';
+    log(`  # ${note} (${((performance.now() - startMs) / 1000).toFixed(1)} s)`);
+  };
+  try {
+    await timed('# set-up', () => setUp(world));
+    for (const line of lines) {
+      played.push(line);
+      await timed(line, () => perform(world, parse(line)));
+      await verify(world, 'running');
+      await verify(world, 'written');
+    }
+    await timed('# end', () => finish(world));
+    return { tested: world.tested };
+  } catch (error) {
+    return { tested: world.tested, error, played };
+  } finally {
+    await world.close();
+  }
+}
+
+/** Every area starts with two synced files or documents. */
+async function setUp(world) {
+  await world.setUp();
+  for (const area of Object.keys(AREAS)) {
+    for (const dir of ['keep', 'old']) await create(world, world.holdersOf(area)[0], area, dir);
+  }
+  await heal(world);
+  world.tested.clear();
+  return 'green';
+}
+
+async function finish(world) {
+  await heal(world);
+  await audit(world);
+  return 'green';
+}
+
+async function perform(world, { name, args }) {
+  if (name === 'expect') {
+    const count = world.tested.get(args.claim) ?? 0;
+    assert.ok(count >= (args.count ?? 1), `the claim ${args.claim} was tested ${count} times`);
+    return 'tested';
+  }
+  const [pod, machine, { area }] = [world.pods[args.pod], world.pods[args.machine], args];
+  if (area && !pod.areas.includes(area)) return undefined;
+  if (pod && !(ROWS[name].worksOffline && isFolder(area))) await world.start(pod);
+  return ROWS[name].run(world, { ...args, pod, machine });
+}

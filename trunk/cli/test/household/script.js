@@ -1,0 +1,68 @@
+// Scripts: lists of lines such as `edit pod=laptop area=Vault file=0`. This module draws one from a
+// seed, parses its lines, and shrinks a failing one.
+
+import assert from 'node:assert/strict';
+import { areasOf, isFolder } from './areas.js';
+import { MARKERS_PER_TEXT } from './edits.js';
+import { FAULTS } from './faults.js';
+import { Random } from './random.js';
+import { STEPS } from './steps.js';
+import { OWNERS } from './world.js';
+
+export const ROWS = { ...STEPS, ...FAULTS };
+
+const COMPUTERS = Object.keys(OWNERS);
+
+/** Each draws one argument, and may depend on those before it. */
+const ARGUMENTS = {
+  pod: (random) => ({ pod: random.pick(COMPUTERS) }),
+  machine: (random) => ({ machine: random.pick([...COMPUTERS, 'host', 'host']) }),
+  area: (random, { pod }) => ({ area: random.pick(areasOf(OWNERS[pod])) }),
+  folder: (random, { pod }) => ({ area: random.pick(areasOf(OWNERS[pod]).filter(isFolder)) }),
+  dir: (random) => ({ dir: random.pick(['keep', 'old']) }),
+  count: (random) => ({ count: 1 + random.below(3) }),
+  file: (random) => ({ file: random.below(6) }),
+  line: (random) => ({ line: random.below(MARKERS_PER_TEXT) }),
+  otherLine: (random) => ({ otherLine: random.below(MARKERS_PER_TEXT) }),
+  force: (random) => ({ force: random.below(2) }),
+  wait: (random) => ({ wait: random.below(2) }),
+};
+
+/** Each seed enables about half of the steps, which reaches deep combinations sooner. */
+export function generate(seed, length) {
+  const random = new Random(seed);
+  const enabled = Object.keys(ROWS).filter((name) => ROWS[name].isAlways || random.oneIn(2));
+  const weighted = enabled.flatMap((name) => Array(ROWS[name].weight).fill(name));
+  const draw = () => {
+    const [name, args] = [random.pick(weighted), {}];
+    for (const kind of ROWS[name].args) Object.assign(args, ARGUMENTS[kind](random, args));
+    return [name, ...Object.entries(args).map((pair) => pair.join('='))].join(' ');
+  };
+  const caches = random.oneIn(3) ? COMPUTERS.map((pod) => `cache pod=${pod}`) : [];
+  return [...caches, ...(random.oneIn(3) ? ['quota'] : []), ...Array.from({ length }, draw)];
+}
+
+/** The lines of a script, without comments. */
+export const linesOf = (text) =>
+  text.split('\n').map((line) => line.replace(/#.*/, '').trim()).filter(Boolean);
+
+export function parse(line) {
+  const [name, ...words] = line.split(/ +/);
+  assert.ok(name === 'expect' || Object.hasOwn(ROWS, name), `unknown step: ${line}`);
+  const pairs = words.map((word) => word.split('='));
+  const typed = pairs.map(([key, value]) => [key, /^\d+$/.test(value) ? Number(value) : value]);
+  return { name, args: Object.fromEntries(typed) };
+}
+
+/** Removes ever smaller ranges of lines for as long as `stillFails` resolves with true. */
+export async function shrink(lines, stillFails) {
+  for (let size = lines.length; size > 1; ) {
+    size = Math.ceil(size / 2);
+    for (let start = 0; start < lines.length; ) {
+      const shorter = lines.toSpliced(start, size);
+      if (await stillFails(shorter)) lines = shorter;
+      else start += size;
+    }
+  }
+  return lines;
+}

@@ -1,0 +1,165 @@
+// What users do. A step returns a note for the log, or `undefined` if it does not apply.
+//
+// `weight` is its frequency among a seed's steps, and `args` are drawn in `script.js`. Every seed
+// enables the steps with `isAlways`. The runner starts `pod` first, unless the step has
+// `worksOffline` and its area is a folder.
+
+import { rmSync } from 'node:fs';
+import { AREAS, SPACE, choose, directory, isSelected, readArea, readDirectory } from './areas.js';
+import { verify } from './claims.js';
+import { BRIEF_WAIT_MS, attempt, isSaved, run, scan } from './commands.js';
+import { copy } from './copies.js';
+import { create, edit, rename, takeOut } from './edits.js';
+import { heal, scanAndConfirm } from './heal.js';
+
+const FILE = ['pod', 'folder', 'file'];
+const BASIC = { worksOffline: true, isAlways: true };
+
+export const STEPS = {
+  write: { weight: 8, args: ['pod', 'area', 'dir', 'count'], ...BASIC, run: write },
+  edit: { weight: 6, args: ['pod', 'area', 'file', 'line'], ...BASIC, run: editOne },
+  apart: { weight: 2, args: ['pod', 'area', 'file', 'line', 'otherLine'], run: editApart },
+  rename: { weight: 3, args: [...FILE, 'dir'], worksOffline: true, run: renameOne },
+  delete: { weight: 3, args: FILE, worksOffline: true, run: deleteOne },
+  undelete: { weight: 2, args: FILE, run: undelete },
+  scan: { weight: 3, args: ['pod'], run: (_, { pod }) => scan(pod).then(() => 'scanned') },
+  sync: { weight: 3, args: ['pod'], run: (_, { pod }) => sync(pod) },
+  direct: { weight: 2, args: [], run: syncDirectly },
+  select: { weight: 2, args: ['pod', 'folder', 'dir', 'force'], run: select },
+  pause: { weight: 1, args: ['pod', 'folder'], run: pause },
+  resume: { weight: 1, args: ['pod'], run: resume },
+  cache: { weight: 1, args: ['pod'], run: (_, { pod }) => exitOf(pod, 'folder cache 0') },
+  expire: { weight: 2, args: ['pod', 'folder'], run: expire },
+  prune: { weight: 1, args: ['pod'], run: prune },
+  backup: { weight: 1, args: ['pod'], run: (world, { pod }) => copy(world, pod, 'backup') },
+  pin: { weight: 1, args: ['pod'], run: (world, { pod }) => copy(world, pod, 'pin') },
+  export: { weight: 1, args: ['pod'], run: (world, { pod }) => copy(world, pod, 'export') },
+  leave: { weight: 1, args: [], run: leave },
+  heal: { weight: 1, args: [], run: (world) => heal(world).then(() => 'green') },
+};
+
+const exitOf = async (...command) => `exit ${(await attempt(...command)).code}`;
+
+export const sync = (pod) => exitOf(pod, `sync --timeout ${BRIEF_WAIT_MS}ms`);
+
+async function write(world, { pod, area, dir = 'keep', count = 1 }) {
+  const paths = [];
+  while (paths.length < count) paths.push(await create(world, pod, area, dir));
+  return paths.join(' ');
+}
+
+async function editOne(world, { pod, area, file, line = 0 }) {
+  const path = await choose(pod, area, file);
+  return path && edit(world, pod, area, path, line);
+}
+
+/** Two computers edit one path and save it, each while it is the only running pod. */
+async function editApart(world, { pod, area, file, line = 0, otherLine = line }) {
+  const [path, holders] = [await choose(pod, area, file), world.holdersOf(area)];
+  const other = holders[(holders.indexOf(pod) + 1) % holders.length];
+  if (!path || other === pod || !isSelected(other, area, path)) return undefined;
+  const [running, notes] = [world.everyone.filter(({ isUp }) => isUp), []];
+  for (const [editor, at] of [[pod, line], [other, otherLine]]) {
+    await Promise.all(world.everyone.filter((it) => it !== editor).map((it) => world.stop(it)));
+    await world.start(editor);
+    notes.push(`${editor.role}: ${(await edit(world, editor, area, path, at)) ?? 'lacks it'}`);
+    await scan(editor);
+  }
+  await world.start(...running);
+  return notes.join('; ');
+}
+
+async function renameOne(world, { pod, area, file, dir = 'keep' }) {
+  const path = await choose(pod, area, file);
+  return path && rename(world, pod, area, path, dir);
+}
+
+async function deleteOne(world, { pod, area, file }) {
+  const path = await choose(pod, area, file);
+  const markers = path && takeOut(world, pod, area, path);
+  world.oracle.retire(markers ?? []);
+  return markers && path;
+}
+
+/** Deletes a saved file by mistake, and restores it from the trash. */
+async function undelete(world, { pod, area, file }) {
+  const path = (await isSaved(pod, area)) ? await choose(pod, area, file) : undefined;
+  const markers = path && takeOut(world, pod, area, path);
+  if (!markers) return undefined;
+  world.oracle.touch(markers);
+  world.oracle.restore(markers);
+  await scan(pod);
+  const { code } = await attempt(pod, 'folder restore', directory(pod, area, path));
+  if (code === 0) await verify(world, 'restored', { pod, area, markers });
+  else world.oracle.retire(markers);
+  return `${path}, exit ${code}`;
+}
+
+/** Ana's computers must exchange what they have, whether the host works, is full or is stopped. */
+async function syncDirectly(world) {
+  const pods = [world.pods.laptop, world.pods.desktop];
+  await world.start(...pods);
+  // Only pods that were linked to each other are sure to know each other's address.
+  const { devices } = await pods[0].ask('status');
+  const isConnected = devices.some(({ name, connected }) => name === pods[1].name && connected);
+  if (!isConnected && pods.some(({ name, role }) => name !== role)) return undefined;
+  const isWhole = (area) => pods.every((pod) => !pod.paused.has(area) && !pod.only.has(area));
+  const areas = pods[0].areas.filter((area) => !AREAS[area].isShared && isWhole(area));
+  const trees = await Promise.all(pods.flatMap((pod) => areas.map((area) => readArea(pod, area))));
+  const due = new Set(trees.flatMap((tree) => [...world.oracle.markersOf(tree)]));
+  const [isDue, advance] = [(marker) => due.has(marker), () => scanAndConfirm(pods)];
+  await verify(world, 'direct', { areas, isDue, advance });
+  return areas.join(' ');
+}
+
+/** Selects one directory, and deletes the other files from this disk, as the guide allows. */
+async function select(_, { pod, area, dir, force }) {
+  if (pod.only.has(area)) return undefined;
+  const flags = force ? ['--force'] : [];
+  const { code } = await attempt(pod, 'folder only', directory(pod, area), dir, ...flags);
+  if (code !== 0) return `refused with ${code}`;
+  pod.only.set(area, dir);
+  await scan(pod);
+  const all = [...readDirectory(directory(pod, area)).keys()];
+  const paths = all.filter((path) => !isSelected(pod, area, path));
+  paths.forEach((path) => rmSync(directory(pod, area, path), { force: true }));
+  return `deleted ${paths.length} unselected files`;
+}
+
+async function pause(_, { pod, area }) {
+  await run(pod, 'folder pause', directory(pod, area));
+  pod.paused.add(area);
+  return 'paused';
+}
+
+async function resume(_, { pod }) {
+  const [area] = pod.paused;
+  if (area) await run(pod, 'folder resume', directory(pod, area));
+  pod.paused.delete(area);
+  return area;
+}
+
+function expire(_, { pod, area }) {
+  return exitOf(pod, 'folder expire', directory(pod, area));
+}
+
+async function prune(world, { pod }) {
+  if (!world.hasWorkingHost || world.everyone.some(({ isUp }) => !isUp)) return undefined;
+  const created = await exitOf(pod, 'snapshot create');
+  return `${created}, ${await exitOf(pod, 'snapshot prune --forget-history')}`;
+}
+
+/** Ben leaves the space. His directory then no longer counts as a copy. */
+async function leave(world) {
+  const { ben, host } = world.pods;
+  if (!ben.areas.includes('Shared')) return undefined;
+  await world.start(host, ben);
+  const { code } = await attempt(ben, 'space leave', SPACE);
+  if (code !== 0) return `refused with ${code}`;
+  await attempt(ben, 'folder remove', directory(ben, 'Shared'));
+  ben.areas = ben.areas.filter((area) => area !== 'Shared');
+  ben.paused.delete('Shared');
+  ben.only.delete('Shared');
+  await heal(world, 'left');
+  return 'left';
+}
