@@ -5,9 +5,10 @@
 //! only on this device. See `docs/decision/folders.md` and `docs/format/vault.md`.
 //!
 //! - Without IO: `note`, `edit`, `naming`, `attachments`, `conflicts`, `conversion`, `catalog`,
-//!   `ledger`, `mtime`
+//!   `ledger`, `mtime`, `timeline`, `overlap`
 //! - Storage: `documents` for the notes, `files` for the folder's real versions
 //! - Directions: `saving` from the disk to the notes, `upkeep` from the notes to the engine
+//! - Both directions first separate overlapping saves: `repairing`
 
 mod attachments;
 mod catalog;
@@ -20,9 +21,12 @@ mod ledger;
 mod mtime;
 mod naming;
 mod note;
+mod overlap;
+mod repairing;
 mod saving;
 #[cfg(test)]
 mod tests;
+mod timeline;
 mod upkeep;
 
 use catalog::Catalog;
@@ -57,6 +61,7 @@ pub(crate) struct Vault {
     /// The contents that the engine wrote for its next commit.
     buffered: BTreeMap<Digest, Vec<u8>>,
     budget: saving::Budget,
+    checked: overlap::Checked,
     conflict_copies: Arc<AtomicU64>,
 }
 
@@ -100,6 +105,7 @@ impl Vault {
             dirty: BTreeSet::new(),
             buffered: BTreeMap::new(),
             budget: saving::Budget::default(),
+            checked: overlap::Checked::default(),
             conflict_copies: Arc::default(),
         })
     }

@@ -33,7 +33,7 @@ test('a note edited on disk and, offline, in a browser has both edits in both pl
   const pod = await NativePod.start(t);
   const dir = await mkdtemp(join(tmpdir(), 'rhizome-vault-'));
   t.after(() => rm(dir, { recursive: true, force: true }));
-  await writeFile(join(dir, 'list.md'), `${FRONT_MATTER}milk, eggs`);
+  await writeFile(join(dir, 'list.md'), `${FRONT_MATTER}milk\neggs`);
   await writeFile(join(dir, 'plan.md'), 'Rome');
   await pod.ask('folder.add', { dir, name: 'vault', notes: true });
   const { browser, page } = await linkedBrowser(t, pod);
@@ -49,12 +49,12 @@ test('a note edited on disk and, offline, in a browser has both edits in both pl
   });
   await browser.asleep(async () => {
     await pod.run();
-    await writeFile(join(dir, 'list.md'), `${FRONT_MATTER}milk, eggs, tea`);
+    await writeFile(join(dir, 'list.md'), `${FRONT_MATTER}milk\neggs, tea`);
     await rm(join(dir, 'plan.md'));
-    await until('the pod has saved only its own changes', async () => (await inPod()).join('|') === 'milk, eggs, tea');
+    await until('the pod has saved only its own changes', async () => (await inPod()).join('|') === 'milk\neggs, tea');
   });
 
-  for (const [path, start, body] of [['list.md', FRONT_MATTER, 'oat milk, eggs, tea'], ['plan.md', '', 'Rome, Pisa']]) {
+  for (const [path, start, body] of [['list.md', FRONT_MATTER, 'oat milk\neggs, tea'], ['plan.md', '', 'Rome, Pisa']]) {
     await until(`${path} has every edit on disk`, async () => (await onDisk(path)) === start + body);
     await until(`${path} has every edit in the browser`, async () => (await inBrowser(path)) === body);
   }

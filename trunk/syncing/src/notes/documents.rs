@@ -1,23 +1,27 @@
 //! Reads and writes the documents of `notes`, and their history.
 
 use super::conflicts::{History, is_lost_deletion, is_lost_text};
-use super::note::{assigns_text, revision};
+use super::mtime::FILE_TIME;
+use super::note::{self, TEXTS, assigns_text, revision};
+use super::timeline::Timeline;
 use crate::store::{Condition, store_error};
 use rhizome_api::conflict::ResolveRequest;
 use rhizome_api::data::VersionRequest;
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, Conflict, Documents, HistoryEntry, Mutation, Record, Summary, Why};
+use rhizome_engine::{HistoryReader, record_at_start};
 use rhizome_files::NOTES;
 use rhizome_folder::StoreError;
 use rhizome_handlers::{EditGuard, Platform, conflict, history, write};
 use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_identity::DeviceId;
-use rhizome_log::Overlay;
+use rhizome_log::{OpenEvent, Overlay};
 use rhizome_node::listeners::changes::Changes;
 use rhizome_node::{Identity, api_error};
+use rhizome_replica::{Access, Replica};
 use rhizome_request::walk::Walk;
 use rhizome_request::{DEFAULT_APP, conflict_id};
-use rhizome_schema::{CollectionPath, DocPath, Fields, json};
+use rhizome_schema::{CollectionPath, DocPath, Fields, Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -29,6 +33,9 @@ const BATCH_BYTES: usize = 512 << 10;
 
 /// The most notes in one batch. Reading a note's history decodes each of its batches.
 const BATCH_NOTES_MAX: usize = 200;
+
+/// The most events that one query of the replica reads. Writers wait meanwhile.
+const LOOK_EVENTS_MAX: usize = 16;
 
 /// The least time between two checks of the deleted notes.
 const DELETED_PACE: Duration = Duration::from_secs(1);
@@ -69,6 +76,9 @@ pub(super) struct Write {
     mutations: Vec<Mutation>,
     /// The revision that they were made for, if they would hide a later change of the text.
     revision: Option<u64>,
+    /// The texts that they were made for, if they edit one or mark a save. Other devices take a
+    /// save to have been merged with every change that precedes it.
+    texts: Option<[Option<Value>; 2]>,
 }
 
 impl Write {
@@ -79,7 +89,17 @@ impl Write {
         mutations: Vec<Mutation>,
     ) -> Option<Self> {
         let revision = mutations.iter().any(assigns_text).then(|| record.map_or(0, revision));
-        (!mutations.is_empty()).then(|| Self { document: document.clone(), mutations, revision })
+        let is_save =
+            |it: &Mutation| note::writes(it, |name, _| name == FILE_TIME || TEXTS.contains(&name));
+        let texts = (revision.is_none() && mutations.iter().any(is_save)).then(|| texts_of(record));
+        let document = document.clone();
+        (!mutations.is_empty()).then_some(Self { document, mutations, revision, texts })
+    }
+
+    /// Whether the note is still as the mutations expect it.
+    fn fits(&self, record: Option<&Record>) -> bool {
+        self.revision.is_none_or(|seen| seen == record.map_or(0, revision))
+            && self.texts.as_ref().is_none_or(|seen| *seen == texts_of(record))
     }
 }
 
@@ -254,6 +274,69 @@ impl Notes {
         Ok(Some(history))
     }
 
+    /// The changes of a note that are on this device, oldest first.
+    pub fn history_entries(&self, document: &DocPath) -> Result<Vec<HistoryEntry>, StoreError> {
+        let changes = Documents::new(DEFAULT_APP).history(self.replica.index(), document);
+        changes.map_err(|error| store_error(&api_error::documents(&error)))
+    }
+
+    /// The events of some changes of a note. `None` if one cannot be read.
+    pub fn events(
+        &self,
+        document: &DocPath,
+        changes: &[HistoryEntry],
+    ) -> Result<Option<Vec<OpenEvent>>, StoreError> {
+        let (mut events, mut reader) = (Vec::<OpenEvent>::new(), HistoryReader::default());
+        while events.len() < changes.len() {
+            let chunk = changes[events.len()..].iter().take(LOOK_EVENTS_MAX);
+            let (chunk, path) = (Vec::from_iter(chunk.cloned()), document.as_str().to_owned());
+            let mut lent = std::mem::take(&mut reader);
+            let step = move |replica: &Replica, access: &Access<'_, '_>| {
+                let mut read = Vec::new();
+                for change in &chunk {
+                    if !lent.prepare(replica, access, change) {
+                        break;
+                    }
+                    read.push(lent.read(replica, access, (DEFAULT_APP, path.as_str()), change)?);
+                }
+                Some((read, lent))
+            };
+            let Some((read, returned)) = self.look(step)? else {
+                tracing::warn!("cannot read a change in the history of a note");
+                return Ok(None);
+            };
+            events.extend(read);
+            reader = returned;
+        }
+        Ok(Some(events))
+    }
+
+    /// The history of a note, given all its [`Notes::history_entries`]. `None` if it is unreadable.
+    pub fn timeline(
+        &self,
+        document: &DocPath,
+        record: &Record,
+        changes: &[HistoryEntry],
+    ) -> Result<Option<Timeline>, StoreError> {
+        let Some(events) = self.events(document, changes)? else { return Ok(None) };
+        let committed = changes.iter().filter(|change| change.at.is_some()).count() as u64;
+        let start = if committed < record.changes {
+            let key = document.key();
+            self.look(move |replica, access| record_at_start(replica, access, DEFAULT_APP, key))?
+        } else {
+            None
+        };
+        Ok(Some(Timeline::new(document.clone(), start.unwrap_or_default(), events)))
+    }
+
+    fn look<T: Send + 'static>(
+        &self,
+        look: impl FnOnce(&Replica, &Access<'_, '_>) -> T + Send + 'static,
+    ) -> Result<T, StoreError> {
+        let replica: &dyn Platform = &*self.replica;
+        self.runtime.block_on(replica.look(look)).map_err(|error| store_error(&error))
+    }
+
     /// The write with which `conflict resolve` would restore a losing value.
     fn restoring(&self, document: &DocPath, lost: &Conflict) -> Option<Mutation> {
         let (path, take) = (document.as_str().to_owned(), Some(conflict_id(lost)));
@@ -275,7 +358,7 @@ impl Notes {
         json::fields_from_tree(&version.fields).ok()
     }
 
-    fn name(&mut self, device: DeviceId) -> Result<String, StoreError> {
+    pub fn name(&mut self, device: DeviceId) -> Result<String, StoreError> {
         if let Some(name) = self.names.get(&device) {
             return Ok(name.clone());
         }
@@ -292,11 +375,10 @@ impl Notes {
     ) -> Result<(), StoreError> {
         let mut fresh = Vec::new();
         for &write in writes {
-            let now =
-                || Ok::<_, StoreError>(self.record(&write.document)?.as_ref().map_or(0, revision));
-            match write.revision {
-                Some(seen) if now()? != seen => drop(failed.insert(write.document.clone())),
-                _ => fresh.push(write),
+            if write.fits(self.record(&write.document)?.as_ref()) {
+                fresh.push(write);
+            } else {
+                failed.insert(write.document.clone());
             }
         }
         if fresh.is_empty() {
@@ -320,6 +402,10 @@ impl Notes {
             (Err(_), _) => fresh.iter().try_for_each(|&write| self.write_batch(&[write], failed)),
         }
     }
+}
+
+fn texts_of(record: Option<&Record>) -> [Option<Value>; 2] {
+    TEXTS.map(|name| record?.value.as_deref()?.get(name).cloned())
 }
 
 fn record(replica: &Identity, document: &DocPath) -> Result<Option<Record>, ApiError> {

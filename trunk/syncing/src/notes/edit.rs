@@ -1,14 +1,16 @@
 //! Turns a saved file into mutations of its note. No IO.
 
 use super::note::{self, BODY, BYTE_ORDER_MARK, DERIVED, Note, PATH, TEXTS, VAULT};
-use super::note::{assign, field, items};
+use super::note::{assign, changes_text, field, items};
 use rhizome_doc::{
-    EDIT_OPS_MAX, FieldOp, Mutation, Record, SharedError, SharedVersion, Splice, Text, splices,
+    Batch, Documents, EDIT_OPS_MAX, FieldOp, Mutation, Record, SharedError, SharedVersion, Splice,
+    Text, splices,
 };
 use rhizome_files::derive_id;
-use rhizome_folder::merge_text;
+use rhizome_folder::notes::merge_lines;
 use rhizome_schema::{DocPath, Fields, Value};
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The most characters that a change can remove without the previous text being kept.
 const REMOVED_CHARS_MAX: usize = 200;
@@ -127,7 +129,10 @@ impl Target<'_> {
         })
     }
 
-    /// Saves `new` by edits, or else by a line merge. `None` if that finds overlapping changes.
+    /// Merges `new` by lines with what changed since `base`. `None` if the changes overlap.
+    ///
+    /// It is written as an edit of `base` if that gives the same text, so that equal saves on
+    /// several devices are one change.
     pub fn save(
         self,
         base: &Base,
@@ -135,16 +140,31 @@ impl Target<'_> {
         actor: Actor,
         allows: &dyn Fn(&[Mutation]) -> bool,
     ) -> Option<Saved> {
-        if let Some(saved) = self.edit(base, new, actor).ok().filter(|it| allows(&it.mutations)) {
+        let merged = merge(&base.note, new, self.current);
+        if let Ok(saved) = self.edit(base, new, actor)
+            && (!saved.mutations.iter().any(changes_text)
+                || merged.as_ref().is_some_and(|it| self.becomes(it, &saved.mutations)))
+            && allows(&saved.mutations)
+        {
             return Some(saved);
         }
-        let mut merged = merge(&base.note, new, self.current)?;
+        let mut merged = merged?;
         if new.path == base.note.path {
             merged.path = self.current.path.clone();
         }
         let Saved { mutations, base } = self.replace(&merged, allows);
         let base = if merged == *new { base } else { Base::plain(new.clone()) };
         allows(&mutations).then_some(Saved { mutations, base })
+    }
+
+    /// Whether the note has the text of `expected` after `mutations`.
+    fn becomes(self, expected: &Note, mutations: &[Mutation]) -> bool {
+        let mut records = BTreeMap::from([(self.document.clone(), self.record.clone())]);
+        let is_applied =
+            Documents::preview(&mut records, &Batch::new(mutations.to_vec()), 0).is_ok();
+        let fields = records.get(self.document).and_then(note::fields_of);
+        is_applied
+            && fields.is_some_and(|it| Note::of(&expected.path, it).text() == expected.text())
     }
 
     /// Adds the mutations of one edit, unless the text has it. Returns the version after it.
@@ -182,7 +202,7 @@ impl Target<'_> {
     }
 
     /// Updates the other fields, but only where the file changed them.
-    fn follow(self, old: &Note, new: &Note) -> Vec<Mutation> {
+    pub fn follow(self, old: &Note, new: &Note) -> Vec<Mutation> {
         let Some(fields) = self.record.value.as_deref().filter(|_| old != new) else {
             return Vec::new();
         };
@@ -214,7 +234,7 @@ impl Target<'_> {
     }
 }
 
-/// The line merge that other files get. The result has the path of `ours`.
+/// Merges by lines. The result has the path of `ours`. `None` if the changes overlap.
 pub(super) fn merge(base: &Note, ours: &Note, theirs: &Note) -> Option<Note> {
     let [base, our_bytes, their_bytes] = [base, ours, theirs].map(Note::bytes);
     if their_bytes == base || their_bytes == our_bytes {
@@ -223,7 +243,18 @@ pub(super) fn merge(base: &Note, ours: &Note, theirs: &Note) -> Option<Note> {
     if our_bytes == base {
         return Some(Note { path: ours.path.clone(), ..theirs.clone() });
     }
-    Note::parse(&ours.path, &merge_text(&ours.path, &base, &our_bytes, &their_bytes)?)
+    let merged = merge_lines(&ours.path, &base, &our_bytes, &their_bytes)?;
+    let merged = Note::parse(&ours.path, &merged)?;
+    (!repeats_key(&merged) || repeats_key(ours) || repeats_key(theirs)).then_some(merged)
+}
+
+/// Whether the front matter has a key twice, as after two devices added it on different lines.
+fn repeats_key(note: &Note) -> bool {
+    let (text, mut seen) = (note.text(), BTreeSet::new());
+    let front_matter = text.lines().skip(1).take_while(|line| *line != "---");
+    let entries = front_matter.filter(|line| line.starts_with(char::is_alphanumeric));
+    let mut keys = entries.filter_map(|line| line.split_once(':')).map(|(key, _)| key.to_owned());
+    text.lines().next() == Some("---") && keys.any(|key| !seen.insert(key))
 }
 
 /// Whether `new` keeps at least half of `old`, and so is probably a later state of the same note.

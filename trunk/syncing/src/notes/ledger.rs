@@ -219,6 +219,11 @@ impl Ledger {
         self.find(id).is_some_and(|(_, state)| state.phase == Phase::Saving)
     }
 
+    /// Whether the note was in this revision when it was last read.
+    pub fn has_read(&self, document: &DocPath, record: &Record) -> bool {
+        self.entries.get(document).is_some_and(|entry| entry.revision == revision(record))
+    }
+
     pub fn is_imported(&self, document: &DocPath) -> bool {
         self.entries.get(document).is_some_and(|entry| entry.is_imported)
     }
@@ -313,7 +318,7 @@ impl Ledger {
         let last = states.last().filter(|last| last.phase != Phase::Ended);
         let is_kept =
             last.is_some_and(|it| Some(&it.base.note) == note.as_ref() && it.file == file);
-        let is_read = entry.is_some_and(|entry| entry.revision == revision(record));
+        let is_read = self.has_read(document, record);
         if last.is_none() && note.is_none()
             || is_kept && is_read && last.is_some_and(|last| last.phase == Phase::Current)
         {

@@ -206,6 +206,7 @@ impl Vault {
     ) -> Result<DocPath, StoreError> {
         let Origin { document, base } = self.origin(version, &note, ended, plan)?;
         let record = self.claim(&document, plan)?;
+        let record = self.repaired(&document, record)?;
         let current = record.as_ref().and_then(|record| {
             let fields = record.value.as_deref()?;
             let stated = note::stated_path(fields).and_then(Result::ok);

@@ -1,5 +1,7 @@
 //! Tests of the parts without IO, on records that real mutations produce.
 
+mod overlaps;
+
 use super::attachments::{linked_entry, own_attachments, relink, versions_named};
 use super::conflicts::{History, settle};
 use super::edit::{Actor, Base, Saved, Target};
@@ -126,14 +128,19 @@ fn hostile_paths_are_refused() {
 }
 
 #[test]
-fn saves_merge_with_typing_that_the_file_has_not_seen() {
-    let mut replica = Replica::of("---\ntags: [a]\n---\nmilk, eggs");
+fn saves_merge_by_lines_with_typing_that_the_file_has_not_seen() {
+    let mut replica = Replica::of("---\ntags: [a]\n---\nmilk\neggs");
     let on_disk = replica.base();
-    replica.save(&replica.base(), "---\ntags: [a]\n---\noat milk, eggs");
-    let on_disk = replica.save(&on_disk, "---\ntags: [b]\n---\nmilk, eggs, tea");
-    let own = replica.plan(&on_disk, &note("---\ntags: [b]\n---\nmilk, tea"), Actor::Own([7; 16]));
+    replica.save(&replica.base(), "---\ntags: [a]\n---\noat milk\neggs");
+    assert!(
+        replica
+            .plan(&on_disk, &note("---\ntags: [a]\n---\nmilk, tea\neggs"), Actor::Derived)
+            .is_none()
+    );
+    let on_disk = replica.save(&on_disk, "---\ntags: [b]\n---\nmilk\neggs, tea");
+    let own = replica.plan(&on_disk, &note("---\ntags: [b]\n---\nmilk\ntea"), Actor::Own([7; 16]));
     replica.apply(own.unwrap().mutations);
-    assert_eq!(replica.note().text(), "---\ntags: [b]\n---\noat milk, tea");
+    assert_eq!(replica.note().text(), "---\ntags: [b]\n---\noat milk\ntea");
 }
 
 #[test]

@@ -21,7 +21,7 @@ use rhizome_schema::{DocPath, Fields, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 
-/// A note needs a pass each to be settled, named, separated from another note and linked.
+/// A note needs a pass each to be repaired, settled, named, separated from another note and linked.
 const PASSES_MAX: usize = 8;
 
 type Records = BTreeMap<DocPath, Option<Record>>;
@@ -146,7 +146,11 @@ impl Vault {
         pass: &mut Pass,
     ) -> Result<(), StoreError> {
         let mut mutations = Vec::new();
-        if may_write && !record.conflicts.is_empty() {
+        if may_write {
+            mutations = self.plan_repair(document, record)?;
+            pass.next.extend(mutations.iter().map(|mutation| mutation.path.clone()));
+        }
+        if may_write && mutations.is_empty() && !record.conflicts.is_empty() {
             mutations = self.settle(document, record, pass)?;
         }
         if let Some(fields) = note::fields_of(record).filter(|_| mutations.is_empty()) {

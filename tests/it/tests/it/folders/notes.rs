@@ -226,7 +226,7 @@ async fn concurrent_changes_keep_every_edit() {
 
     // Neither sees the other's changes before it has saved its own.
     tokio::join!(laptop.stop(), cloud.stop());
-    desk.files.write("merged.md", "merged: milk, eggs, tea\n");
+    desk.files.write("merged.md", "merged: milk, eggs\ntea\n");
     desk.files.write("same.md", "same: milk, eggs 950\n");
     desk.files.write("deleted.md", "deleted: milk, eggs, kept\n");
     desk.files.remove("edited.md");
@@ -240,7 +240,7 @@ async fn concurrent_changes_keep_every_edit() {
     tokio::join!(laptop.start(), cloud.start());
 
     for device in [&laptop, &desk] {
-        device.files.receives("merged.md", "merged: oat milk, eggs, tea\n").await;
+        device.files.receives("merged.md", "merged: oat milk, eggs\ntea\n").await;
         device.files.receives("same.md", "the same: milk, eggs 950\n").await;
         device.files.receives("deleted.md", "deleted: milk, eggs, kept\n").await;
         device.files.receives("edited.md", "edited: milk\n").await;
@@ -415,4 +415,53 @@ async fn notes_keep_their_modification_times() {
     type_into(&laptop, "old.md", "typed today").await;
     desk.files.receives("old.md", "typed today").await;
     assert!(modified() > created);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn overlapping_saves_keep_both_texts_and_count_as_conflicts() {
+    // The base, the text that keeps the name, and the text of the copy.
+    let cases = [
+        ("rent", ["900", "800", "950"]),
+        ("rating", ["---\nrating: 3\n---\nx", "---\nrating: 4\n---\nx", "---\nrating: 5\n---\nx"]),
+        ("tags", ["x\n", "---\ntags: [x]\n---\nx\n", "---\ntags: [y]\n---\nx\n"]),
+        ("heading", ["# Tea\n", "# Cocoa\n", "# Coffee\n"]),
+        ("typed", ["at 9am", "at 10am", "at 8am"]),
+    ];
+    let world = World::new();
+    let (mut laptop, mut desk, mut cloud) = unsynced_pair(&world).await;
+    for (name, [base, ..]) in cases {
+        laptop.files.write(&format!("{name}.md"), base);
+    }
+    laptop.add(NOTES);
+    desk.join(&[]).await;
+    converge(&[&laptop.files, &desk.files]).await;
+    desk.go_offline().await;
+
+    for (name, [_, kept, copied]) in cases {
+        let path = format!("{name}.md");
+        match name {
+            "typed" => type_into(&laptop, &path, kept).await,
+            _ => laptop.files.write(&path, kept),
+        }
+        desk.files.write(&path, copied);
+    }
+    laptop.upload().await;
+    tokio::join!(laptop.stop(), cloud.stop());
+    desk.start().await;
+    desk.folder(&["wait"]);
+    tokio::join!(laptop.start(), cloud.start());
+
+    for device in [&laptop, &desk] {
+        for (name, [_, kept, copied]) in cases {
+            let start = format!("{name} (conflict ");
+            let tree = device.files.until(&start, |it| it.keys().any(|at| at.starts_with(&start)));
+            let copy = tree.await.into_iter().find(|(at, _)| at.starts_with(&start)).unwrap().1;
+            assert_eq!(copy.contents(), Some(copied.as_bytes()));
+            device.files.receives(&format!("{name}.md"), kept).await;
+        }
+        device.eventually(&["status"], |it| it["folders"][0]["conflicts"] == cases.len()).await;
+        eventually(device, "status", |status| status["conflicts"].is_null()).await;
+        device.folder(&["wait"]);
+    }
+    assert_eq!(converge(&[&laptop.files, &desk.files]).await.len(), 2 * cases.len());
 }
