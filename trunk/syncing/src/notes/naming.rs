@@ -2,7 +2,7 @@
 
 use super::attachments::own_attachments;
 use super::edit::Target;
-use super::note::{self, BODY, Note, PATH, TITLE, VAULT, assign, is_note_path, items};
+use super::note::{self, BODY, Note, PATH, TEXTS, TITLE, VAULT, assign, is_note_path, items};
 use rhizome_doc::Mutation;
 use rhizome_files::RelPath;
 use rhizome_import::{Field, note_name, note_text};
@@ -32,6 +32,13 @@ pub(super) fn free_path(
 /// The path for the conflict copies of a note that has none.
 pub(super) fn fallback_path(id: &str) -> RelPath {
     RelPath::parse(&format!("{}.md", stem("", id))).expect("a stem makes a valid path")
+}
+
+/// Orders the notes on one path: the lowest rank keeps it, and then the lowest id. A blank note
+/// never displaces text, and importing a vault again does not replace its notes.
+pub(super) fn rank(id: &str, fields: Option<&Fields>) -> (bool, bool) {
+    let texts = TEXTS.map(|name| fields.and_then(|it| note::text(it, name)).unwrap_or_default());
+    (texts.iter().all(|text| text.trim().is_empty()), has_import_id(id))
 }
 
 /// Whether the note's file is named after a title that has changed since.
@@ -99,4 +106,9 @@ fn stem(title: &str, id: &str) -> String {
     let name = note_name(Some(title), id);
     let is_safe = RelPath::parse(&name).is_ok_and(|path| is_note_path(&path));
     name.strip_suffix(".md").filter(|_| is_safe).unwrap_or("unnamed").to_owned()
+}
+
+/// Whether an id has the form that importers produce: 20 characters of base32.
+fn has_import_id(id: &str) -> bool {
+    id.len() == 20 && id.bytes().all(|it| matches!(it, b'a'..=b'z' | b'2'..=b'7'))
 }

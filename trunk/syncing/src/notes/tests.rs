@@ -6,7 +6,7 @@ use super::attachments::{linked_entry, own_attachments, relink, versions_named};
 use super::conflicts::{History, settle};
 use super::edit::{Actor, Base, Saved, Target};
 use super::ledger::{Ledger, Output, has_landed, placeholder};
-use super::naming::{complete, free_path, is_retitled};
+use super::naming::{complete, free_path, is_retitled, rank};
 use super::note::{self, Note, assign, items, stated_path};
 use super::saving::Budget;
 use rhizome_doc::{Batch, Conflict, Documents, Mutation, Record, Why};
@@ -215,6 +215,16 @@ fn console_notes_get_safe_and_free_names() {
     let retitled = fields(r#"{"title": "Groceries", "vault": "Gro"}"#);
     assert!(is_retitled(&retitled, "id", &path("Gro (2).md")));
     assert!(!is_retitled(&retitled, "id", &path("lists/Gro.md")));
+}
+
+#[test]
+fn a_note_with_text_outranks_a_blank_one_whatever_their_ids() {
+    let ranked = |id: &str, text: &str| rank(id, Some(&note(text).to_fields()));
+    let imported = "abcdefghijklmnopqrst";
+    assert!(ranked("z", "text") < ranked(imported, "text"));
+    for blank in ["", " \n"] {
+        assert!(ranked(imported, "text") < ranked("a", blank));
+    }
 }
 
 #[test]

@@ -8,7 +8,7 @@ use super::conversion::{as_own_file, replaces};
 use super::documents::Write;
 use super::edit::{Target, removes_much};
 use super::ledger::{State, has_landed};
-use super::naming::{self, free_path, is_retitled};
+use super::naming::{self, free_path, is_retitled, rank};
 use super::note::{self, Note, PATH, VAULT, assign};
 use super::saving::dated;
 use crate::store::has_conflict_name;
@@ -244,18 +244,16 @@ impl Vault {
         mutations
     }
 
-    /// Of several notes on one path, the lowest id keeps it. Each other one is deleted if its text
-    /// is equal, and otherwise gets a conflict name. The engine cannot decide this: its ids for
-    /// notes differ between devices, which could then each delete another of two equal notes.
+    /// Of several notes on one path, the lowest [`rank`] keeps it. Each other one is deleted if its
+    /// text is equal, and otherwise gets a conflict name. The engine cannot decide this: its ids
+    /// for notes differ between devices, which could then each delete another of two equal notes.
     fn separate(
         &mut self,
         target: Target<'_>,
         pass: &mut Pass,
     ) -> Result<Vec<Mutation>, StoreError> {
         let Target { document, record, current } = target;
-        let mut holders = Vec::from_iter(self.catalog.at(&current.path).cloned());
-        // Importing a vault again must not replace its notes. Only the id is the same everywhere.
-        holders.sort_by_key(|holder| has_import_id(holder.id()));
+        let holders = self.ranked_holders(&current.path)?;
         let [first, others @ ..] = holders.as_slice() else { return Ok(Vec::new()) };
         if first == document {
             pass.next.extend(others.iter().cloned());
@@ -278,6 +276,21 @@ impl Vault {
             }
         }
         Ok(vec![self.move_aside(target)?])
+    }
+
+    /// The notes on a path, starting with the one that keeps it.
+    fn ranked_holders(&self, path: &RelPath) -> Result<Vec<DocPath>, StoreError> {
+        let holders = Vec::from_iter(self.catalog.at(path).cloned());
+        if holders.len() < 2 {
+            return Ok(holders);
+        }
+        let mut ranked = Vec::new();
+        for holder in holders {
+            let record = self.notes.record(&holder)?;
+            ranked.push((rank(holder.id(), record.as_ref().and_then(note::fields_of)), holder));
+        }
+        ranked.sort();
+        Ok(ranked.into_iter().map(|(_, holder)| holder).collect())
     }
 
     /// Makes files of a note's attachments. Returns whether all of them were files already.
@@ -407,9 +420,4 @@ impl Vault {
         self.files.commit(&ends.collect::<Vec<_>>(), clock::now_ms())?;
         Ok(absorbed.into_keys().collect())
     }
-}
-
-/// Whether an id has the form that importers produce: 20 characters of base32.
-fn has_import_id(id: &str) -> bool {
-    id.len() == 20 && id.bytes().all(|it| matches!(it, b'a'..=b'z' | b'2'..=b'7'))
 }

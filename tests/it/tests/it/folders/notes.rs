@@ -98,6 +98,7 @@ async fn files_and_notes_are_the_same_data() {
     console_notes_become_files(&device).await;
     history_trash_and_restore(&device).await;
     restore_to_a_time(&device).await;
+    an_empty_note_gives_way(&device).await;
     hostile_paths_are_refused(&device).await;
     let other = world.dir().join("other");
     std::fs::create_dir(&other).unwrap();
@@ -178,6 +179,15 @@ async fn restore_to_a_time(device: &Device) {
     files.write("draft.md", "oops");
     let history = device.folder(&["history", &format!("{FOLDER}/draft.md")]);
     assert_eq!(history["entries"][0]["bytes"], "a draft, longer still".len(), "{history}");
+}
+
+async fn an_empty_note_gives_way(device: &Device) {
+    device.set("notes/a", json!({"path": "day.md", "body": ""})).await;
+    device.files.receives("day.md", "").await;
+    device.set("notes/b", json!({"path": "day.md", "body": "Met Ben"})).await;
+    device.files.receives("day.md", "Met Ben").await;
+    device.files.until("the empty copy", |tree| conflict_copies(tree).len() == 1).await;
+    device.folder(&["wait"]);
 }
 
 async fn hostile_paths_are_refused(device: &Device) {
