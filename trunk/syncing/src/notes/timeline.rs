@@ -1,6 +1,7 @@
 //! The events of a note, and the note as a device had it that knew only some of them. No IO.
 
-use rhizome_doc::{Batch, Mutation, Record};
+use super::note::changes_text;
+use rhizome_doc::{Batch, Mutation, Op, Record};
 use rhizome_log::{Knowledge, LogId, OpenEvent};
 use rhizome_schema::DocPath;
 
@@ -26,6 +27,20 @@ impl Timeline {
     pub fn record(&self, seen: &Knowledge) -> Option<Record> {
         let events = self.events.iter().filter(|event| includes(seen, event.log, event.seq));
         self.start.clone().after(&self.document, &Vec::from_iter(events.cloned())).ok()
+    }
+
+    /// Whether the note was written again after its last deletion, as a restore does. A note that
+    /// came back because of a concurrent edit was not restored.
+    pub fn is_restored(&self) -> bool {
+        let deletes = |event: &OpenEvent| has_mutation(event, |it| matches!(it.op, Op::Delete));
+        let Some(deletion) = self.events.iter().rfind(|event| deletes(event)) else { return false };
+        let seen = seen_by(deletion);
+        let mut unseen = Vec::from_iter(self.events.iter());
+        unseen.retain(|it| {
+            !includes(&seen, it.log, it.seq) && !deletes(it) && has_mutation(it, changes_text)
+        });
+        !unseen.is_empty()
+            && unseen.iter().all(|it| includes(&seen_by(it), deletion.log, deletion.seq))
     }
 }
 

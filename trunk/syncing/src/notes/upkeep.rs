@@ -24,6 +24,9 @@ use std::sync::atomic::Ordering;
 /// A note needs a pass each to be repaired, settled, named, separated from another note and linked.
 const PASSES_MAX: usize = 8;
 
+/// How often an ordinary file can have changed since it replaced a note, and still give way to it.
+const ANCESTORS_MAX: usize = 1_000;
+
 type Records = BTreeMap<DocPath, Option<Record>>;
 
 /// What one pass will write.
@@ -356,6 +359,10 @@ impl Vault {
             let Some(note) = note.filter(|note| stated.is_none_or(|path| path == note.path)) else {
                 continue;
             };
+            if self.is_restored_over(&version, &document, &record)? {
+                changes.push(Change { add: Vec::new(), end: vec![version.id] });
+                continue;
+            }
             let is_replaced =
                 version.parents.contains(&replaces(&document, record.created_ms, &note))
                     && !record.conflicts.iter().any(is_lost_text);
@@ -371,6 +378,30 @@ impl Vault {
         }
         self.files.commit(&changes, clock::now_ms())?;
         self.notes.write(&writes).map(|_| true)
+    }
+
+    /// Whether a note was restored after its file had become `version`, such as by damage.
+    fn is_restored_over(
+        &mut self,
+        version: &Version,
+        document: &DocPath,
+        record: &Record,
+    ) -> Result<bool, StoreError> {
+        if version.from_ms > record.created_ms {
+            return Ok(false);
+        }
+        let (file, mut parent) = (FileId::of_note(document.id()), version.parents.first().copied());
+        for _ in 0..ANCESTORS_MAX {
+            let Some(id) = parent else { break };
+            let Some(ancestor) = self.files.find(id)? else { break };
+            if ancestor.file == file {
+                let changes = self.notes.history_entries(document)?;
+                let timeline = self.notes.timeline(document, record, &changes)?;
+                return Ok(timeline.is_some_and(|it| it.is_restored()));
+            }
+            parent = ancestor.parents.first().copied();
+        }
+        Ok(false)
     }
 
     /// Gives a note a conflict name.

@@ -98,6 +98,7 @@ async fn files_and_notes_are_the_same_data() {
     console_notes_become_files(&device).await;
     history_trash_and_restore(&device).await;
     restore_to_a_time(&device).await;
+    restore_replaces_damaged_notes(&device).await;
     an_empty_note_gives_way(&device).await;
     hostile_paths_are_refused(&device).await;
     let other = world.dir().join("other");
@@ -179,6 +180,19 @@ async fn restore_to_a_time(device: &Device) {
     files.write("draft.md", "oops");
     let history = device.folder(&["history", &format!("{FOLDER}/draft.md")]);
     assert_eq!(history["entries"][0]["bytes"], "a draft, longer still".len(), "{history}");
+}
+
+async fn restore_replaces_damaged_notes(device: &Device) {
+    let files = &device.files;
+    device.folder(&["wait"]);
+    let (before, then) = (files.tree(), super::commands::now());
+    files.write("draft.md", b"\xff damaged");
+    files.write("moved.md", b"\xff damaged once");
+    device.folder(&["wait"]);
+    files.write("moved.md", b"\xff damaged twice");
+    device.folder(&["wait"]);
+    assert_eq!(device.folder(&["restore", FOLDER, "--at", &then])["changed"], 2);
+    files.until("the notes under their names", |tree| *tree == before).await;
 }
 
 async fn an_empty_note_gives_way(device: &Device) {

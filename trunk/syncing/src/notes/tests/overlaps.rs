@@ -193,3 +193,18 @@ fn the_tags_of_a_copy_leave_the_note() {
     let fields = world.read(&world.all()).0.value.unwrap();
     assert_eq!(items(&fields, "tags"), [Value::from("black")]);
 }
+
+#[test]
+fn a_restore_is_told_from_a_note_that_a_concurrent_edit_brought_back() {
+    for is_edited in [false, true] {
+        let mut world = World::new("text");
+        if is_edited {
+            world.save(2, &[0], "more text");
+        }
+        world.write(1, &[0], vec![Mutation::delete(document())]);
+        let all = world.all();
+        assert!(!world.timeline(&all).is_restored());
+        world.write(1, &all, vec![Mutation::set(document(), note("text").to_fields())]);
+        assert_eq!(world.timeline(&world.all()).is_restored(), !is_edited);
+    }
+}
