@@ -5,7 +5,8 @@ use super::conflicts::copy_of;
 use super::documents::Write;
 use super::edit::Target;
 use super::overlap::{Repair, count_known, latest_saves};
-use rhizome_doc::{Mutation, Record};
+use super::timeline::includes;
+use rhizome_doc::{HistoryEntry, Mutation, Record, Stamp};
 use rhizome_folder::StoreError;
 use rhizome_schema::DocPath;
 
@@ -56,12 +57,7 @@ impl Vault {
             return Ok(None);
         }
         let changes = self.notes.history_entries(document)?;
-        // Typing that follows all saves changes no branch, and must not replay the whole history.
-        let unread = self.checked.unread(document, &saves, &changes);
-        let events = unread.map(|it| self.notes.events(document, &it)).transpose()?.flatten();
-        let is_checked = events
-            .is_some_and(|events| events.iter().all(|it| count_known(it, &saves) == saves.len()));
-        if !is_checked
+        if !self.is_sequential(document, &saves, &changes)?
             && let Some(timeline) = self.notes.timeline(document, record, &changes)?
             && let Some(repair) = Repair::of(target, &timeline)
         {
@@ -69,5 +65,38 @@ impl Vault {
         }
         self.checked.insert(document, saves, &changes);
         Ok(None)
+    }
+
+    /// Whether each change since the last check, or since the only save, follows all `saves`.
+    /// Such typing changes no branch, so the whole history need not be read.
+    fn is_sequential(
+        &self,
+        document: &DocPath,
+        saves: &[Stamp],
+        changes: &[HistoryEntry],
+    ) -> Result<bool, StoreError> {
+        let unread = match (self.checked.unread(document, saves, changes), saves) {
+            (Some(unread), _) => unread,
+            (None, [save]) => self.unknown_to(document, save, changes)?,
+            (None, _) => return Ok(false),
+        };
+        let events = self.notes.events(document, &unread)?;
+        Ok(events.is_some_and(|all| all.iter().all(|it| count_known(it, saves) == saves.len())))
+    }
+
+    /// The changes in other logs that the author of `save` did not know.
+    fn unknown_to(
+        &self,
+        document: &DocPath,
+        save: &Stamp,
+        changes: &[HistoryEntry],
+    ) -> Result<Vec<HistoryEntry>, StoreError> {
+        let (mut own, mut others): (Vec<_>, Vec<_>) =
+            changes.iter().cloned().partition(|it| it.log == save.log);
+        own.retain(|it| it.seq == save.seq && !others.is_empty());
+        for event in self.notes.events(document, &own)?.into_iter().flatten() {
+            others.retain(|it| !includes(&event.knows, it.log, it.seq));
+        }
+        Ok(others)
     }
 }
