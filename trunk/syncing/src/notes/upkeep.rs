@@ -359,13 +359,13 @@ impl Vault {
             let Some(note) = note.filter(|note| stated.is_none_or(|path| path == note.path)) else {
                 continue;
             };
-            if self.is_restored_over(&version, &document, &record)? {
+            // A version that names this note is newer than any restore, whatever the clocks say.
+            let is_named = version.parents.contains(&replaces(&document, record.created_ms, &note));
+            if !is_named && self.is_restored_over(&version, &document, &record)? {
                 changes.push(Change { add: Vec::new(), end: vec![version.id] });
                 continue;
             }
-            let is_replaced =
-                version.parents.contains(&replaces(&document, record.created_ms, &note))
-                    && !record.conflicts.iter().any(is_lost_text);
+            let is_replaced = is_named && !record.conflicts.iter().any(is_lost_text);
             let mutation = match is_replaced {
                 true => Mutation::delete(document.clone()),
                 false => self.move_aside(Target {
