@@ -6,7 +6,7 @@
 use super::attachments::{ATTACHMENTS, linked_version};
 use super::edit::merge;
 use super::mtime::FILE_TIME;
-use super::note::{self, BYTE_ORDER_MARK, DERIVED, Note, PATH, TEXTS, VAULT, assign, put};
+use super::note::{self, BODY, BYTE_ORDER_MARK, DERIVED, Note, PATH, TEXTS, VAULT, assign, put};
 use rhizome_doc::{Conflict, Mutation, Record};
 use rhizome_files::{FileId, RelPath, VersionId, conflict_path, derive_id};
 use rhizome_schema::{DocPath, Fields, Value};
@@ -54,10 +54,12 @@ pub(super) fn settle(
     path: &RelPath,
     mut history: History,
 ) -> Settlement {
+    let is_revived = history.undeleted.is_some() && !history.lost.is_empty();
     let mut fields = match record.value.as_deref() {
-        Some(fields) => fields.clone(),
+        // Under the first merge rules, a save's time revives a deleted note without its text.
+        Some(fields) if fields.contains_key(BODY) || !is_revived => fields.clone(),
         None if history.lost.is_empty() => return dismiss_on_deleted(document, record),
-        None => history.lost.remove(0).1,
+        _ => history.lost.remove(0).1,
     };
     for (name, value) in history.undeleted.take().unwrap_or_default() {
         fields.entry(name).or_insert(value);

@@ -299,6 +299,23 @@ fn a_losing_text_merges_or_becomes_a_copy() {
 }
 
 #[test]
+fn a_save_whose_time_revived_a_deleted_note_keeps_the_name() {
+    let mut replica = Replica::with(fields(r#"{"fileModifiedMs": 5}"#));
+    replica.loses("body", "saved");
+    let edit = replica.0.conflicts[0].clone();
+    replica.0.conflicts.push(Conflict { field: Vec::new(), lost: None, ..edit });
+    let history = History {
+        lost: vec![("desk".to_owned(), fields(r#"{"body": "saved"}"#))],
+        original: Some(note("first").to_fields()),
+        undeleted: Some(note("deleted").to_fields()),
+    };
+    let settlement = settle(&document(), &replica.0, &path("a.md"), history);
+    assert_eq!(settlement.copies, []);
+    replica.apply(Vec::from_iter(settlement.mutation));
+    assert_eq!(replica.note(), note("saved"));
+}
+
+#[test]
 fn the_lowest_new_path_wins_and_typed_titles_are_left_to_the_user() {
     let mut replica = Replica::of("text");
     replica.loses("title", "Typed");
