@@ -119,6 +119,13 @@ impl Engine {
         self.state.as_ref().map(State::skipped).unwrap_or_default()
     }
 
+    /// The skipped paths at which the disk may have contents that no version has, although no rule
+    /// leaves them out. An incoming version that cannot be written is not one of them.
+    #[must_use]
+    pub fn unsaved(&self) -> Vec<Skipped> {
+        self.state.as_ref().map(State::unsaved).unwrap_or_default()
+    }
+
     /// The deletions that wait for a decision.
     #[must_use]
     pub fn held(&self) -> Vec<Held> {

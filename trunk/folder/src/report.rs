@@ -200,18 +200,6 @@ impl Reason {
         }
     }
 
-    /// Whether the disk may have contents at the path that no version has, although no rule leaves
-    /// them out. Backups then lack them.
-    #[must_use]
-    pub fn is_unsaved(&self) -> bool {
-        match self {
-            Self::OtherFileSystem => true,
-            // Only incoming versions fail in these ways.
-            Self::Unwritable(_) | Self::DoesNotFit(_) | Self::InvalidVersion(_) => false,
-            other => other.is_failure(),
-        }
-    }
-
     /// Whether rules or the selection leave the path out. Its deletion then does not propagate,
     /// even after the rules change back.
     pub(crate) fn is_exclusion(&self) -> bool {

@@ -198,12 +198,12 @@ impl State {
     }
 
     pub fn skipped(&self) -> Vec<Skipped> {
-        let by_path: BTreeMap<_, _> = self.reasons().collect();
-        let skipped = |(path, reason): (&str, &Reason)| Skipped {
-            path: path.to_owned(),
-            reason: reason.clone(),
-        };
-        by_path.into_iter().map(skipped).collect()
+        list(self.reasons())
+    }
+
+    pub fn unsaved(&self) -> Vec<Skipped> {
+        let reasons = self.local_reasons();
+        list(reasons.filter(|(_, why)| why.is_failure() || **why == Reason::OtherFileSystem))
     }
 
     /// The counts of a report.
@@ -232,18 +232,24 @@ impl State {
     }
 
     fn reasons(&self) -> impl Iterator<Item = (&str, &Reason)> {
-        let Trees { local, heads, .. } = &self.trees;
-        let changed = local.changed.iter();
-        let changed = changed.filter_map(|(path, it)| Some((path, &it.failure.as_ref()?.0)));
+        let heads = &self.trees.heads;
         let waiting = self.queue.waiting.iter();
         let waiting = waiting.filter_map(|(path, wait)| Some((path, wait.reason.as_ref()?)));
         let unresolved = self.unresolved.iter();
         let unresolved =
             unresolved.filter_map(|(id, wait)| Some((heads.get(*id)?.0, wait.reason.as_ref()?)));
-        let paths = waiting.chain(unresolved).chain(changed).chain(&local.opaque);
-        let names = local.unnamed.iter().chain(&self.invalid);
-        let names = names.map(|(name, reason)| (name.as_str(), reason));
-        paths.map(|(path, reason)| (path.as_str(), reason)).chain(names)
+        let incoming = waiting.chain(unresolved).map(|(path, reason)| (path.as_str(), reason));
+        let invalid = self.invalid.iter().map(|(id, reason)| (id.as_str(), reason));
+        incoming.chain(self.local_reasons()).chain(invalid)
+    }
+
+    /// Why paths on the disk are not saved.
+    fn local_reasons(&self) -> impl Iterator<Item = (&str, &Reason)> {
+        let local = &self.trees.local;
+        let changed = local.changed.iter();
+        let changed = changed.filter_map(|(path, it)| Some((path, &it.failure.as_ref()?.0)));
+        let names = local.unnamed.iter().map(|(name, reason)| (name.as_str(), reason));
+        changed.chain(&local.opaque).map(|(path, reason)| (path.as_str(), reason)).chain(names)
     }
 
     fn update(&mut self, update: Update) {
@@ -272,6 +278,14 @@ impl State {
             self.trees.ended.entry(path).or_insert_with(|| Vec::with_capacity(1)).push(ended);
         }
     }
+}
+
+/// Sorts by path. The last reason for a path wins.
+fn list<'a>(reasons: impl Iterator<Item = (&'a str, &'a Reason)>) -> Vec<Skipped> {
+    let by_path: BTreeMap<_, _> = reasons.collect();
+    let skipped =
+        |(path, reason): (&str, &Reason)| Skipped { path: path.to_owned(), reason: reason.clone() };
+    by_path.into_iter().map(skipped).collect()
 }
 
 /// Whether the step of an intent happened before the crash. The user may have changed the files

@@ -57,7 +57,7 @@ impl View {
     pub(super) fn note_paths(&mut self, engine: &Engine) {
         let mut skipped = engine.skipped();
         skipped.sort_by_key(|it| !it.reason.is_failure());
-        self.unsaved = skipped.iter().filter(|it| it.reason.is_unsaved()).cloned().collect();
+        self.unsaved = engine.unsaved().into();
         self.skipped_count = skipped.len() as u64;
         let convert = |it: rhizome_folder::Skipped| Skipped {
             path: it.path,

@@ -187,6 +187,7 @@ fn a_reader_of_a_space_saves_nothing_and_gets_deleted_files_back() {
     let [_, report] = rig.sync();
     assert!(report.is_settled() && report.failed == 1, "{report:?}");
     assert_eq!(rig.reason(DESK, "edited"), Some(Reason::ReadOnly));
+    assert_eq!(rig.engine(DESK).unsaved()[0].path, "edited");
     assert_eq!(
         [rig.read(DESK, "deleted"), rig.read(DESK, "edited")],
         [Some(vec![0]), Some(vec![5])]

@@ -133,6 +133,7 @@ fn a_name_that_collides_is_listed_and_never_deleted() {
     rig.restart(DESK);
     assert_eq!(rig.sync()[DESK].failed, 1);
     assert_eq!(rig.reason(DESK, "A"), Some(Reason::Collides));
+    assert!(rig.engine(DESK).unsaved().is_empty(), "the pod has the file");
     assert_eq!(rig.names(DESK), ["Docs/b", "a"]);
     assert_eq!(rig.names(LAPTOP), ["A", "Docs/b", "a"]);
 }
@@ -248,6 +249,7 @@ fn a_full_disk_keeps_the_old_file_until_there_is_space() {
     rig.write(LAPTOP, "a", &[5]);
     rig.sync();
     assert_eq!((rig.read(DESK, "a"), rig.reason(DESK, "a")), (Some(vec![0]), Some(Reason::Full)));
+    assert!(rig.engine(DESK).unsaved().is_empty(), "the pod has both versions");
     rig.world.borrow_mut().devices[DESK].disk_full = false;
     rig.pass(60_000);
     rig.sync();
