@@ -13,6 +13,10 @@ use std::collections::{BTreeMap, BTreeSet};
 /// rename of a directory arrives as moves of its files, and only later as the end of the directory.
 const RENAME_WAIT_MS: u64 = 10_000;
 
+/// The most other files that a renamed directory may have gained, unless even more files moved. A
+/// target with more is an existing directory, which this disk may have no space for.
+const GAINED_FILES_MAX: usize = 100;
+
 /// The moves in progress. Losing them in a restart at most leaves an old path selected.
 #[derive(Debug, Default)]
 pub(crate) struct Moves {
@@ -90,8 +94,10 @@ impl Moves {
                         self.deferred.insert(from.clone());
                     }
                 }
-            } else if let Some(target) = majority(moves.map(|(from, to)| new_path(root, from, &to)))
+            } else if let Some((target, moved)) =
+                majority(moves.map(|(from, to)| new_path(root, from, &to)))
                 && is_unselected(config, &target)
+                && has_few_other_files(trees, &target, moved)
             {
                 self.sources.insert(root.clone());
                 targets.insert(target);
@@ -172,13 +178,21 @@ fn new_path(source: &RelPath, from: &RelPath, to: &RelPath) -> Option<RelPath> {
     RelPath::parse(to.as_str().strip_suffix(from.below(source)?)?.strip_suffix('/')?).ok()
 }
 
-/// The path that more than half of the votes name. Files that were sorted into several directories
-/// have none.
-fn majority(votes: impl Iterator<Item = Option<RelPath>>) -> Option<RelPath> {
+/// Whether selecting `target` adds few files beyond those that `moved` there.
+fn has_few_other_files(trees: &Trees, target: &RelPath, moved: usize) -> bool {
+    let heads = within(trees.heads.paths(), Some(target));
+    let mut files = heads.filter(|(_, heads)| heads.iter().any(|head| !head.is_directory()));
+    files.nth(moved + moved.max(GAINED_FILES_MAX)).is_none()
+}
+
+/// The path that more than half of the votes name, and their number. Files that were sorted into
+/// several directories have none.
+fn majority(votes: impl Iterator<Item = Option<RelPath>>) -> Option<(RelPath, usize)> {
     let mut counts: BTreeMap<Option<RelPath>, usize> = BTreeMap::new();
     for vote in votes {
         *counts.entry(vote).or_default() += 1;
     }
     let total: usize = counts.values().sum();
-    counts.into_iter().find(|(_, count)| *count * 2 > total)?.0
+    let (path, count) = counts.into_iter().find(|(_, count)| *count * 2 > total)?;
+    Some((path?, count))
 }

@@ -101,6 +101,18 @@ fn a_file_that_is_moved_out_of_the_selection_stays_selected_only_where_it_was_mo
 }
 
 #[test]
+fn emptying_a_selected_directory_into_a_large_one_does_not_select_that() {
+    let mut rig = selecting(&["D/s"]);
+    (0..101).for_each(|line| rig.write(LAPTOP, &format!("archive/{line}"), &[10 + line]));
+    rig.sync();
+    rig.rename(LAPTOP, "D/s/a", "archive/a");
+    rig.remove(LAPTOP, "D/s");
+    settle(&mut rig);
+    assert_eq!(selection(&rig), ["D/s"]);
+    assert_eq!((rig.names(DESK).len(), rig.read(LAPTOP, "archive/a")), (0, Some(vec![1])));
+}
+
+#[test]
 fn deleting_a_selected_directory_selects_no_unrelated_file() {
     let mut rig = selecting(&["D/s"]);
     rig.write(DESK, "private/a", &[1]);
