@@ -5,7 +5,9 @@ use super::apply::write_failure;
 use crate::content::{Failure, LocalFile};
 use crate::disk::Expected;
 use crate::join::Collision;
+use crate::moves::is_unselected;
 use rhizome_files::{VersionId, conflict_path};
+use std::collections::BTreeSet;
 
 impl Round<'_> {
     /// Returns whether the file has left its path. A renamed one is saved in a later round.
@@ -21,6 +23,10 @@ impl Round<'_> {
                 let id = VersionId(self.ids.draw());
                 let copy = conflict_path(file.path, &self.config.device, id);
                 self.disk.rename(file.path, &copy, file.found.stamp).map_err(write_failure)?;
+                // The copy of a file that is selected by its own name would never be saved.
+                if is_unselected(self.config, &copy) {
+                    self.reselect(&BTreeSet::from([copy.clone()]), &BTreeSet::new());
+                }
                 self.requests.touch(copy, false);
                 self.done.conflicts += 1;
             }

@@ -76,11 +76,12 @@ impl Round<'_> {
         Ok((!is_cancelled).then_some(moved))
     }
 
-    fn reselect(&mut self, added: &BTreeSet<RelPath>, removed: &BTreeSet<RelPath>) {
+    pub(super) fn reselect(&mut self, added: &BTreeSet<RelPath>, removed: &BTreeSet<RelPath>) {
         if added.is_empty() && removed.is_empty() {
             return;
         }
-        let kept = self.config.only.iter().filter(|path| !removed.contains(*path));
+        let before = self.requests.selection.as_ref().unwrap_or(&self.config.only);
+        let kept = before.iter().filter(|path| !removed.contains(*path));
         let topmost = added.iter().filter(|path| !path.ancestors().any(|at| added.contains(&at)));
         let only: BTreeSet<_> = kept.chain(topmost).cloned().collect();
         // An empty selection would mean everything.

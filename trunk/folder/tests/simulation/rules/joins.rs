@@ -73,6 +73,14 @@ fn an_old_file_that_is_selected_after_the_join_takes_no_name_either() {
     assert_current_files_kept_their_names(&rig, FILES);
 }
 
+#[test]
+fn the_conflict_copies_of_files_that_are_selected_by_name_are_saved() {
+    let mut rig = with_old_copy(2);
+    rig.configure(DESK, |config| config.only = ["d/0", "d/1"].map(super::path).into());
+    rig.sync();
+    assert_current_files_kept_their_names(&rig, 2);
+}
+
 /// Asserts that both devices have exactly the numbered files, each with its own line after `first`.
 #[track_caller]
 fn assert_only_contents_remain(rig: &Rig, first: Line) {
