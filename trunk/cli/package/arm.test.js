@@ -37,7 +37,7 @@ test('an ARM64 pod links, syncs through a host and survives a kill', async (t) =
   await arm.start();
   await sync(arm);
   writeFileSync(join(there, 'reply.txt'), 'reply');
-  await arm.run('folder', 'add', there);
+  await arm.run('folder', 'add', there, '--name', 'Photos');
   await sync(arm);
   assert.ok(readFileSync(join(there, 'é/photo.jpg')).equals(photo));
 
