@@ -9,6 +9,7 @@ use crate::library::Library;
 use crate::path::{extension, file_name, folder, hidden_part};
 use crate::records::Input;
 use crate::source::{Source, SourceError};
+use crate::takeout::FileFolders;
 use crate::{csv_table, google_keep, markdown, notion, roam, twitter};
 
 /// Extensions of archives, which are not opened from inside a source.
@@ -57,6 +58,17 @@ pub(crate) fn detect_in(source: &dyn Source, library: &Library) -> Option<Import
     let has_text = || paths().any(|path| extension(path) == "txt");
     let has_workbook = || paths().any(|path| csv_table::has_workbook_name(path));
     let best = counts.keys().copied().max_by_key(rank);
+    // Without the `Takeout` folder, a vault's own `Drive` folder or sidecar must not decide.
+    let folders = || FileFolders::find(source, library);
+    let has_takeout_files = match best {
+        _ if is_takeout => !folders().is_empty(),
+        Some(Importer::Json) => folders().has_photos(),
+        Some(format) => Importer::Takeout.includes(format) && !folders().is_empty(),
+        None => false,
+    };
+    if has_takeout_files {
+        return Some(Importer::Takeout);
+    }
     best.or_else(|| has_text().then_some(Importer::Markdown))
         .or_else(|| has_workbook().then_some(Importer::Csv))
 }
@@ -127,7 +139,7 @@ pub(crate) fn format_of(source: &dyn Source, path: &str) -> Option<Importer> {
     })
 }
 
-fn head(source: &dyn Source, path: &str) -> Option<String> {
+pub(crate) fn head(source: &dyn Source, path: &str) -> Option<String> {
     let (file, mut head) = (Input { source, path: path.to_owned(), encoding: None }, Vec::new());
     file.stream().ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
     Some(String::from_utf8_lossy(&head).trim_start().to_owned())

@@ -50,6 +50,7 @@ mod revision;
 mod roam;
 mod source;
 mod survey;
+mod takeout;
 mod text;
 mod time;
 mod twins;

@@ -15,6 +15,7 @@ use crate::path::{extension, file_name, hidden_part};
 use crate::plan::{ITEMS_MAX, PlanError, Progress};
 use crate::revision::{Existing, Revision};
 use crate::source::Refusal;
+use crate::takeout::{FileFolders, NOT_IMPORTED};
 use crate::twins;
 use crate::unsupported::advice;
 
@@ -279,6 +280,14 @@ impl Surveyor<'_> {
         import: &Import<'_>,
         used: &BTreeSet<&String>,
     ) -> Result<(), PlanError> {
+        let is_used = |path: &String| used.contains(path) || import.library.is_referenced(path);
+        if import.importer == Importer::Takeout {
+            let folders = FileFolders::find(import.source, &import.library);
+            if import.library.entries.keys().any(|path| folders.contains(path) && !is_used(path)) {
+                // The empty path stands for the whole source, and sorts first.
+                self.left("", 0, Action::Fail(NOT_IMPORTED.to_owned()))?;
+            }
+        }
         // One line for a hidden folder, not one for each of its thousand files.
         let mut hidden = BTreeSet::new();
         for (path, reason) in &import.library.refused {
@@ -292,7 +301,7 @@ impl Surveyor<'_> {
             }
         }
         for (path, entry) in &import.library.entries {
-            if used.contains(path) || import.library.is_referenced(path) {
+            if is_used(path) {
                 continue;
             }
             if let Some(part) = hidden_part(path) {

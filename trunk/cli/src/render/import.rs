@@ -16,7 +16,8 @@ const ITEMS_SHOWN: usize = 20;
 pub(crate) fn plan(plan: &PlanAnswer, look: &Look) -> String {
     let (new, updated) = (count(plan.new), count(plan.updated));
     let attachments = counted(plan.attachments, "attachment", "attachments");
-    let mut out = format!(
+    let (mut out, failed) = source_failure(&plan.failed, look);
+    out += &format!(
         "{} → {}: {new} new, {updated} changed, {} already there, {attachments}, {}\n",
         clean_line(&plan.path),
         clean_line(&plan.collection),
@@ -32,7 +33,18 @@ pub(crate) fn plan(plan: &PlanAnswer, look: &Look) -> String {
     out += &losses(&plan.losses, look);
     let unlisted = plan.unlisted.unwrap_or_default();
     out += &items("would be skipped", &plan.skipped, unlisted.skipped, look);
-    out + &items("cannot be read", &plan.failed, unlisted.failed, look)
+    out + &items("cannot be read", failed, unlisted.failed, look)
+}
+
+/// Splits off the line for a failure of the whole source, which comes first and has no path.
+fn source_failure<'a>(failed: &'a [Item], look: &Look) -> (String, &'a [Item]) {
+    match failed.split_first() {
+        Some((first, others)) if first.path.is_empty() => {
+            let mark = look.paint(Tone::Attention, "warning:");
+            (format!("{mark} {}\n", clean_line(&first.reason)), others)
+        }
+        _ => (String::new(), failed),
+    }
 }
 
 /// What the source no longer has, and what it is instead if nothing was found in it.
@@ -101,12 +113,14 @@ pub(crate) fn report(answer: &ApplyAnswer, path: &str, look: &Look) -> String {
         0 => format!("{} {summary}\n", look.paint(Tone::Attention, "Nothing imported:")),
         _ => done(&summary, look),
     };
-    headline
+    let (warning, failed) = source_failure(&answer.failed, look);
+    warning
+        + &headline
         + &super::data::mended(answer.mended, look)
         + &rest(answer.gone, answer.other_kind, path, look)
         + &losses(&answer.losses, look)
         + &items("skipped", &answer.skipped, unlisted.skipped, look)
-        + &items("failed", &answer.failed, unlisted.failed, look)
+        + &items("failed", failed, unlisted.failed, look)
 }
 
 /// What was taken back.

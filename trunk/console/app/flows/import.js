@@ -7,7 +7,7 @@ import { chooseDestination } from '../files/upload.tsx';
 import { OWN_APP } from '../model/documents.js';
 import { capitalize, count, size } from '../model/format.js';
 import { fieldsOf, summary as valueSummary, titleOf } from '../model/values.js';
-import { errorNotice, notice, progress, row, stats } from '../ui/blocks.js';
+import { errorNotice, notice, progress, row, stats, warningNotices } from '../ui/blocks.js';
 import { button, field, form, select } from '../ui/controls.js';
 import { dialog } from '../ui/dialog.js';
 import { fill, h } from '../ui/dom.js';
@@ -127,6 +127,7 @@ async function upload(modal, transfer, files) {
 function preview({ backend, monitor }, modal, request, plan) {
   const total = plan.new + plan.updated;
   const summary = [
+    ...sourceFailures(plan),
     stats({
       New: plan.new,
       Changed: plan.updated,
@@ -172,6 +173,7 @@ function preview({ backend, monitor }, modal, request, plan) {
     const target = screen ? href(screen) : href('data', { app: OWN_APP, collection });
     await monitor.refresh();
     modal.finish(
+      ...sourceFailures(result),
       notice(
         result.failed.length > 0 ? 'warn' : 'good',
         `Imported ${count(result.imported + result.updated, 'document')}. Open `,
@@ -193,10 +195,17 @@ function sampleRow(kind, { path, source, fields }) {
   return row('data', titleOf(fields, source), cells.slice(0, CELLS_SHOWN).join(' · '));
 }
 
+/**
+ * A failure without a path concerns the whole source, such as the photos of a Takeout.
+ * @param {Api['ImportPlanAnswer'] | Api['ImportApplyAnswer']} report
+ */
+const sourceFailures = ({ failed }) => warningNotices(failed.filter(({ path }) => !path).map(({ reason }) => reason));
+
 /** @param {Api['ImportPlanAnswer'] | Api['ImportApplyAnswer']} report */
 function problems({ failed, skipped = [], losses = [], unlisted }) {
+  const files = failed.filter(({ path }) => path);
   return [
-    itemList('Could not be read', failed, unlisted?.failed),
+    itemList('Could not be read', files, unlisted?.failed),
     itemList('Skipped', skipped, unlisted?.skipped),
     itemList(
       'Imported with differences',

@@ -16,6 +16,7 @@ mod rich_text;
 mod sheets;
 mod support;
 mod tables;
+mod takeout;
 
 use std::collections::BTreeMap;
 use std::io::{Cursor, Write};

@@ -178,6 +178,9 @@ impl Job {
                 ApiError::from_error(Problem::USAGE, &error)
             }
             OpenError::TooManyEntries { .. } => ApiError::from_error(Problem::TOO_LARGE, &error),
+            OpenError::OnlyPhotosOrDrive => {
+                ApiError::from_error(Problem::IMPORT_SOURCE, &error).hint("rhizome folder add DIR")
+            }
             _ => ApiError::from_error(Problem::IMPORT_SOURCE, &error),
         })
     }

@@ -437,6 +437,14 @@ fn an_import_is_shown_before_it_happens() {
 }
 
 #[test]
+fn an_import_reports_a_failure_of_the_whole_source_first() {
+    let failed = vec![item("", "no photo is imported")];
+    let report = ApplyAnswer { imported: 1, failed, ..ApplyAnswer::default() };
+    let text = render::import::report(&report, "/takeout.zip", &LOOK);
+    assert!(text.starts_with("warning: no photo is imported\n") && text.lines().count() == 2);
+}
+
+#[test]
 fn imports_tell_what_they_did_and_what_was_taken_back() {
     let report = ApplyAnswer {
         batch: "b1".into(),
