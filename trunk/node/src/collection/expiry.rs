@@ -18,9 +18,8 @@ use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_home::json_file::{Content, JsonFile};
 use rhizome_identity::DeviceId;
 use rhizome_log::Overlay;
-use rhizome_replica::{Command, Feature, ReleaseObstacle, Replica, block_bytes, known_sets};
+use rhizome_replica::{Command, Feature, ReleaseObstacle, Replica, known_sets};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
 use std::sync::Mutex;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -133,26 +132,6 @@ pub async fn expire_now(
         sweep(identity, &due, false).await?;
     }
     Ok(answer)
-}
-
-/// The size of the file contents that this device still stores, and that a host deletes as soon as
-/// it is short of quota.
-///
-/// # Errors
-///
-/// Fails if the identity is closed or its index is unreadable.
-pub async fn urgently_released_bytes(identity: &Identity) -> Result<u64, ApiError> {
-    let blocks = identity.handle.look(|replica, access| {
-        let releases = replica.releases(access)?.into_iter();
-        let due = releases.filter(|it| it.expires_files && it.is_urgent).map(|it| it.id);
-        let due: BTreeSet<_> = due.collect();
-        if due.is_empty() {
-            return Ok(None);
-        }
-        replica.exclusive_blocks(access, &replica.garbage(access, &due)?.sets)
-    });
-    let blocks = blocks.await?.map_err(|error| api_error::replica(&error))?.unwrap_or_default();
-    block_bytes(identity.handle.index(), &blocks).map_err(|error| api_error::replica(&error))
 }
 
 /// Starts or continues the daily pass.
