@@ -19,6 +19,9 @@ use std::sync::Arc;
 
 pub use rhizome_api::holding::{IDENTITY, SITE, SPACE};
 
+/// The kind of a synced folder.
+pub const FOLDER: &str = "folder";
+
 /// Lists an identity's holdings of one kind, without waiting for the network. The list must come
 /// from synced documents, not from the disk, so that it includes what this device has lost.
 pub type ListHoldings =
@@ -34,6 +37,7 @@ pub enum Backup {
     /// They omit it on purpose, for this reason.
     Excluded(String),
     /// They should include it but cannot, for this reason. An earlier copy must be kept.
+    /// For a folder, this applies only to the files that are not saved.
     Missing(String),
 }
 

@@ -10,6 +10,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
 use rhizome_home::json_file::{Content, JsonFile};
 use rhizome_identity::IdentityId;
+use rhizome_node::holdings::FOLDER;
 use rhizome_node::{Features, Identity, IdentityHook, Node, PodOptions, api_error};
 use rhizome_pin::AUDIT_PAUSE_MS;
 use serde::{Deserialize, Serialize};
@@ -71,8 +72,17 @@ impl Entry {
             }
             (_, Some(PinRun { left_out: count @ 1.., holdings, .. })) => {
                 let failed = holdings.iter().filter(|it| it.is_failure());
-                let mut parts = vec![format!("omits {count} of the attachments and spaces")];
-                parts.extend(failed.map(|it| format!("{} {} is affected", it.kind, it.name)));
+                // Each incomplete folder counts as one.
+                let (folders, others): (Vec<_>, Vec<_>) = failed.partition(|it| it.kind == FOLDER);
+                let mut parts = Vec::new();
+                if let count @ 1.. = count.saturating_sub(folders.len() as u64) {
+                    parts.push(format!("omits {count} of the attachments and spaces"));
+                }
+                for folder in folders {
+                    parts.push(format!("may lack unsaved files of the folder {}", folder.name));
+                }
+                parts
+                    .extend(others.iter().map(|it| format!("{} {} is affected", it.kind, it.name)));
                 (parts.join("; "), "run rhizome doctor, then ")
             }
             (_, Some(last)) if !last.backups_damaged.is_empty() => {

@@ -10,13 +10,10 @@ use rhizome_api::folder::Phase;
 use rhizome_api::format::counted;
 use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, DeviceKind, word};
-use rhizome_node::holdings::{Backup, Copies, Holding};
+use rhizome_node::holdings::{Backup, Copies, FOLDER, Holding};
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::{Identity, Node};
 use std::sync::Arc;
-
-/// The kind of these holdings, and the `what` of their findings.
-pub(crate) const FOLDER: &str = "folder";
 
 const NO_SPACE: &str = "its space is not available on this device";
 

@@ -25,7 +25,8 @@ use std::sync::Arc;
 /// Registers the `folder.*` methods, the holdings and the hook.
 pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_state(Folders::open(&options.dir));
-    features.add_holdings(holdings::FOLDER, |node, it| Box::pin(holdings::list(node, it)));
+    let kind = rhizome_node::holdings::FOLDER;
+    features.add_holdings(kind, |node, it| Box::pin(holdings::list(node, it)));
     features.add_hook(Hook);
     add_methods! { features;
         plain FolderAdd => methods::add;

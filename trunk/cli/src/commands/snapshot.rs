@@ -1,8 +1,10 @@
 //! `rhizome snapshot`: checkpoints, from which a device that lost everything starts again.
 
+use super::folder::HOLDING_KIND;
 use crate::context::Context;
 use crate::{prompt, render};
 use clap::{Args, Subcommand};
+use rhizome_api::backup::HoldingReport;
 use rhizome_api::snapshot::{ExportRequest, PruneRequest, VerifyRequest};
 use rhizome_api::{
     ApiError, Empty, Exit, Method, Problem, SnapshotCreate, SnapshotExport, SnapshotList,
@@ -116,7 +118,9 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
                 ("rhizome recovery kit", "write down the kit; only it can decrypt this backup");
             let steps = answer.kit_unwritten.then_some(kit).into_iter().chain([(&*restore, what)]);
             context.next_steps(&Vec::from_iter(steps));
-            if answer.left_out > 0 || !answer.spaces_failed.is_empty() {
+            let mut folders = answer.holdings.iter().filter(|it| it.kind == HOLDING_KIND);
+            let lacks_files = folders.any(HoldingReport::is_failure);
+            if answer.left_out > 0 || !answer.spaces_failed.is_empty() || lacks_files {
                 return Ok(Exit::Partial);
             }
         }

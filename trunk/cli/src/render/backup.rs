@@ -1,6 +1,5 @@
 //! Backups and their schedule.
 
-use crate::commands::folder::HOLDING_KIND;
 use crate::format::{bytes, counted, span};
 use crate::look::{Look, Tone, clean_line};
 use crate::render::done;
@@ -40,15 +39,7 @@ pub(super) fn notes(answer: &ExportAnswer, look: &Look) -> String {
 pub(super) fn holdings(reports: &[HoldingReport], look: &Look) -> String {
     let mut out = String::new();
     for report in reports.iter().filter(|it| !look.quiet || it.is_failure()) {
-        let is_folder = report.kind == HOLDING_KIND;
-        // A backup lists a private folder only if it had unsaved files. The saved ones are there.
-        if is_folder && report.state == HoldingState::Excluded && !report.id.contains('/') {
-            let (mark, name) = (look.paint(Tone::Attention, "•"), clean_line(&report.name));
-            out += &format!("{mark} The folder {name} may have had unsaved files at that time.\n");
-            continue;
-        }
         let (tone, mark, state) = match report.state {
-            HoldingState::Missing if is_folder => (Tone::Bad, "✘", "is incomplete"),
             HoldingState::Included => (Tone::Good, "✔", "is in the backup"),
             HoldingState::Available => (Tone::Good, "✔", "is available from its host or owner"),
             HoldingState::Synced => (Tone::Good, "✔", "is restored"),

@@ -1,4 +1,4 @@
-// What a backup, a recovery or a recovery test did with each space.
+// What a backup, a recovery or a recovery test did with each space and folder.
 
 /** @import { Api } from '../types.js' */
 /** @import { Tone } from '../model/safety.js' */
@@ -23,10 +23,12 @@ const STATES = {
 export const holdingNotices = (holdings = []) =>
   holdings.map(({ kind, name, state, detail, hint }) => {
     const [tone, outcome] = STATES[state];
+    // A folder is listed only if it lacks something, so its detail is a warning.
+    const isFolder = kind === 'folder';
     return notice(
-      tone,
+      isFolder && tone === 'good' ? 'warn' : tone,
       `${capitalize(kind)} ${name} ${outcome}.`,
       hint && h('div', h('small', `Try: ${hint}`)),
-      detail && h('details', h('summary', 'Details'), h('small', capitalize(detail))),
+      detail && h('details', { open: isFolder }, h('summary', 'Details'), h('small', capitalize(detail))),
     );
   });

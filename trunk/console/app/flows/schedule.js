@@ -44,8 +44,10 @@ export function scheduleRows(context, schedule) {
 }
 
 /** @param {Api['BackupFile']} file */
-function fileRow({ path, created_ms: created, bytes, left_out: missing }) {
-  const state = missing > 0 ? badge(`Lacks ${count(missing, 'attachment')}`, 'warn') : badge('Verified', 'good');
+function fileRow({ path, created_ms: created, bytes, left_out: missing, holdings = [] }) {
+  const folder = holdings.find((it) => it.kind === 'folder' && it.state === 'incomplete');
+  const lack = missing > 0 ? `Lacks ${count(missing, 'attachment')}` : folder && `${folder.name} is incomplete`;
+  const state = lack ? badge(lack, 'warn') : badge('Verified', 'good');
   return row('backup', dateTime(created), `${size(bytes)} · ${path.split(/[/\\]/).at(-1)}`, state);
 }
 

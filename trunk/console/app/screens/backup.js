@@ -28,6 +28,9 @@ export function backup(context) {
       unsaved && 'Save your recovery kit too: nothing else can open this backup.',
       missing > 0 && `The backup lacks ${count(missing, 'missing or damaged attachment')}.`,
       quarantined > 0 && `The backup lacks ${count(quarantined, 'change')} from removed devices.`,
+      ...holdings
+        .filter(({ kind, state }) => kind === 'folder' && state === 'incomplete')
+        .map(({ name, detail }) => `The folder ${name} is incomplete: ${detail}.`),
       spaces.length > 0 &&
         `This file has the keys to your spaces, but not their documents: ${spaces.join(', ')}. ` +
           'Automatic backups include the spaces that you own or share documents with.',

@@ -10,7 +10,7 @@ use rhizome_api::backup::{HoldingReport, HoldingState};
 use rhizome_block::kind;
 use rhizome_doc::Record;
 use rhizome_identity::DeviceKeys;
-use rhizome_node::holdings::{self, Holding, SPACE};
+use rhizome_node::holdings::{self, FOLDER, Holding, SPACE};
 use rhizome_node::peers::sealed_record;
 use rhizome_replica::ReplicaKeys;
 use rhizome_request::{KEYRING_APP, fields_json};
@@ -60,6 +60,12 @@ impl Listed {
         self.kind == SPACE && !self.id.is_empty()
     }
 
+    /// Whether it is a folder whose directory may have unsaved files. The backup of its identity
+    /// or space has the saved ones.
+    pub(crate) fn is_unsaved_folder(&self) -> bool {
+        self.kind == FOLDER && !self.id.is_empty() && !self.is_excluded()
+    }
+
     pub(crate) const fn is_excluded(&self) -> bool {
         self.excluded.is_some()
     }
@@ -74,9 +80,15 @@ impl Listed {
         HoldingReport { kind, id, name, state, documents: 0, detail: None, hint: None }
     }
 
-    /// The report if there is no copy. `why` applies unless the holding is excluded.
+    /// The report if it has no copy of its own. `why` applies unless the holding is excluded.
     pub(crate) fn absent(&self, why: &str) -> HoldingReport {
-        let state = if self.is_excluded() { HoldingState::Excluded } else { HoldingState::Missing };
+        let state = if self.is_excluded() {
+            HoldingState::Excluded
+        } else if self.is_unsaved_folder() {
+            HoldingState::Incomplete
+        } else {
+            HoldingState::Missing
+        };
         let detail = Some(self.excluded.as_deref().unwrap_or(why).to_owned());
         HoldingReport { detail, ..self.report(state) }
     }

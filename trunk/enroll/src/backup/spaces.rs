@@ -64,7 +64,8 @@ impl Plan {
     }
 
     pub(super) fn exclude_all(&self, why: &str) -> Vec<HoldingReport> {
-        let reports = self.holdings.iter().map(|(it, _)| it.report(HoldingState::Excluded));
+        let outside = self.holdings.iter().filter(|(it, _)| !it.is_unsaved_folder());
+        let reports = outside.map(|(it, _)| it.report(HoldingState::Excluded));
         reports.map(|it| HoldingReport { detail: Some(why.to_owned()), ..it }).collect()
     }
 }

@@ -10,11 +10,15 @@ use rhizome_api::backup::{HoldingReport, HoldingState};
 use rhizome_api::recovery::{RestoreAnswer, RestoreRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_node::api_error::with_causes;
-use rhizome_node::holdings::{Copies, Holding};
+use rhizome_node::holdings::{Backup, Copies, Holding};
 use rhizome_node::{Identity, Node};
 use std::path::Path;
 use std::sync::Arc;
 use tokio::task::block_in_place;
+
+/// What a backup's listing records about a folder that had unsaved files, or was paused.
+pub(super) const UNSAVED: &str =
+    "it may have had unsaved files when the backup was created; only the saved ones are included";
 
 /// Verifies each holding that the identity's backup at `path` lists.
 pub(crate) async fn check_spaces(path: &Path, listing: &[Listed]) -> Vec<HoldingReport> {
@@ -62,7 +66,7 @@ pub(super) async fn rehearse(
     let probes: Vec<_> = holdings.iter().map(|it| probe(node, identity, &it.0, &it.1)).collect();
     let mut reports = join_all(probes).await;
     for (report, (listed, holding)) in reports.iter_mut().zip(&holdings) {
-        if let Some(path) = backup.filter(|_| report.is_failure()) {
+        if let Some(path) = backup.filter(|_| listed.is_space() && report.is_failure()) {
             let in_file = check(path, listed, holding.replica()).await;
             if !matches!(in_file.state, HoldingState::Missing | HoldingState::Excluded) {
                 *report = in_file;
@@ -79,7 +83,10 @@ async fn probe(
     holding: &Holding,
 ) -> HoldingReport {
     if !listed.is_space() {
-        return listed.absent("this device cannot read it");
+        return listed.absent(match holding.backup() {
+            Backup::Missing(why) => why.as_str(),
+            _ => "this device cannot read it",
+        });
     }
     let mut report = listed.report(HoldingState::Available);
     match (access(node).probe(node, identity, listed.id()).await, holding.copies()) {
@@ -139,6 +146,7 @@ pub(super) fn open(
 pub(super) fn no_file(backup: &Path, listed: &Listed) -> String {
     match listed.is_space() {
         true => format!("{} does not exist", spaces::file(backup, listed.id()).display()),
+        false if listed.is_unsaved_folder() => UNSAVED.to_owned(),
         false => "it was unreadable when the backup was created".to_owned(),
     }
 }

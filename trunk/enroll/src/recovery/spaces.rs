@@ -4,7 +4,7 @@
 
 use super::SpaceBackup;
 use super::attachments::await_attachments;
-use super::space_check::{no_file, open};
+use super::space_check::{UNSAVED, no_file, open};
 use crate::backup::listing::{self, Listed};
 use crate::backup::{mark_absent, spaces};
 use futures_util::{StreamExt, stream};
@@ -114,15 +114,35 @@ pub(super) async fn restore(
     }
     let mut reports: Vec<_> = stream::iter(steps).buffered(CONCURRENCY).collect().await;
     for gone in recorded.iter().filter(|it| current.iter().all(|now| now.id() != it.id())) {
-        let detail = Some("the restored identity no longer lists it".to_owned());
-        reports.push(HoldingReport { detail, ..gone.report(HoldingState::Excluded) });
+        let (state, detail) = if !gone.is_unsaved_folder() {
+            (HoldingState::Excluded, "the restored identity no longer lists it")
+        } else if is_restored(gone, &reports) {
+            (HoldingState::Included, UNSAVED)
+        } else {
+            // The report of its space explains why.
+            continue;
+        };
+        reports.push(HoldingReport { detail: Some(detail.to_owned()), ..gone.report(state) });
     }
     Ok(reports)
+}
+
+/// Whether the replica of a folder was restored. In a space, the folder's id is `SPACE/FOLDER`.
+fn is_restored(folder: &Listed, reports: &[HoldingReport]) -> bool {
+    use HoldingState::{Incomplete, ReadOnly, Synced};
+    folder.id().split_once('/').is_none_or(|(space, _)| {
+        reports
+            .iter()
+            .any(|it| it.id == space && matches!(it.state, Synced | ReadOnly | Incomplete))
+    })
 }
 
 impl Restorer<'_> {
     /// `recorded` is the holding as the backup lists it.
     async fn holding(&self, listed: &Listed, recorded: &Listed) -> HoldingReport {
+        if listed.is_unsaved_folder() {
+            return listed.absent("its directory may have unsaved files");
+        }
         if !listed.is_space() {
             return listed.absent("this device cannot read it");
         }

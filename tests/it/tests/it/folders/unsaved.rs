@@ -36,6 +36,7 @@ async fn backups_pins_and_exports_include_new_files_and_name_unsaved_ones() {
     for command in &commands {
         says(&laptop, command, 9, "docs is incomplete: 1 path is not saved: `mail.db`");
     }
+    says(&laptop, &format!("backup verify {file}"), 9, "docs is incomplete: it may have had");
     assert_eq!(coverage(&laptop).await, BackupCoverage::Missing);
     laptop.files.write(".rhizomeignore", "mail.db*\n");
     prints(&laptop, "pin sync", 0);
@@ -43,6 +44,14 @@ async fn backups_pins_and_exports_include_new_files_and_name_unsaved_ones() {
 
     laptop.folder(&["pause", FOLDER]);
     says(&laptop, "pin sync", 9, "it is paused");
+    let schedule = format!("backup schedule {}", path(&world, "scheduled"));
+    says(&laptop, &schedule, 9, "docs is incomplete: it is paused");
+    let status = format!("{:?}", laptop.status().await);
+    for subject in ["the latest backup", "pin disk"] {
+        let warning = format!("{subject} may lack unsaved files of the folder docs");
+        assert!(status.contains(&warning), "{status}");
+    }
+    says(&laptop, "recovery test", 9, "docs is incomplete: it is paused");
     laptop.folder(&["resume", FOLDER]);
     fs::rename(&laptop.files.root, world.dir().join("unmounted")).unwrap();
     says(&laptop, "pin sync", 9, "the disk may not be mounted");
@@ -52,7 +61,7 @@ async fn backups_pins_and_exports_include_new_files_and_name_unsaved_ones() {
     laptop.stop().await;
     let new = Device::new(&world, empty(&world, "new").await);
     let restore = format!("backup restore {file} {kit} --offline --retire laptop");
-    says(&new, &restore, 0, "docs may have had unsaved files");
+    says(&new, &restore, 0, "docs is in the backup: it may have had unsaved files");
     new.add(&[]);
     new.files.receives("later", "beside the database").await;
 }

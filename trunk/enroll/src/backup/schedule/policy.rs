@@ -3,6 +3,7 @@
 use rhizome_api::backup::{Schedule, ScheduleRequest};
 use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, Problem};
+use rhizome_node::holdings::FOLDER;
 use std::path::Path;
 
 pub(super) const INTERVAL_MS_MIN: u64 = 60_000;
@@ -66,8 +67,13 @@ pub(super) fn warning(schedule: &Schedule, now_ms: u64) -> Option<Finding> {
         let detail = "the scheduled backup is overdue; backups run only while the pod is running";
         return warn(detail.to_owned(), "rhizome backup create");
     }
-    let detail = format!("the latest backup omits {} of the attachments", last.left_out);
-    warn(detail, "rhizome log verify, then rhizome backup create").filter(|_| last.left_out > 0)
+    if last.left_out > 0 {
+        let detail = format!("the latest backup omits {} of the attachments", last.left_out);
+        return warn(detail, "rhizome log verify, then rhizome backup create");
+    }
+    let folder = last.holdings.iter().find(|it| it.kind == FOLDER && it.is_failure())?;
+    let detail = format!("the latest backup may lack unsaved files of the folder {}", folder.name);
+    warn(detail, "rhizome folder status, then rhizome backup create")
 }
 
 #[cfg(test)]
