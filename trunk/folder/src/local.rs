@@ -56,6 +56,8 @@ pub(crate) struct Local {
     pub changed: BTreeMap<RelPath, Changed>,
     /// Subtrees that are not synced.
     pub opaque: BTreeMap<RelPath, Reason>,
+    /// The nonempty write-ahead logs among them, each with its SQLite database.
+    pub logs: BTreeMap<RelPath, RelPath>,
     /// Names that are not paths.
     pub unnamed: BTreeMap<String, Reason>,
     /// When to read racy files again.

@@ -14,7 +14,7 @@ use crate::rate::Rates;
 use crate::report::{Pause, Reason, Report, Skipped};
 use crate::round::displaced::Watch;
 use crate::store::{Lookup, Store, StoreError, Update};
-use crate::tree::below;
+use crate::tree::{below, covering};
 use rhizome_files::{Kind, RelPath, Version, VersionId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -202,7 +202,10 @@ impl State {
     }
 
     pub fn unsaved(&self) -> Vec<Skipped> {
-        let reasons = self.local_reasons();
+        // A database can equal its saved version, and have newer changes in its write-ahead log.
+        let (local, in_use) = (&self.trees.local, Reason::DatabaseInUse);
+        let databases = local.logs.values().filter(|path| covering(&local.opaque, path).is_none());
+        let reasons = databases.map(|path| (path.as_str(), &in_use)).chain(self.local_reasons());
         list(reasons.filter(|(_, why)| why.is_failure() || **why == Reason::OtherFileSystem))
     }
 

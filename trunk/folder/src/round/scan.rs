@@ -7,7 +7,7 @@ use crate::disk::{Disk, DiskError, Found, Scanned};
 use crate::local::{Changed, Force, Missing};
 use crate::plan::Trees;
 use crate::report::{Observer, Pause, Progress, Reason};
-use crate::scope::is_journal;
+use crate::scope::{database_of, is_journal};
 use crate::tree::{ancestors, covering, take_within, within};
 use rhizome_files::{Kind, RelPath};
 use std::collections::BTreeMap;
@@ -20,6 +20,7 @@ pub(crate) struct Listing {
     present: Vec<RelPath>,
     pub changed: BTreeMap<RelPath, Found>,
     pub opaque: BTreeMap<RelPath, Reason>,
+    logs: BTreeMap<RelPath, RelPath>,
     pub unnamed: BTreeMap<String, Reason>,
 }
 
@@ -40,12 +41,17 @@ impl Listing {
             is_cancelled |= observer.is_cancelled();
             if is_cancelled { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
-        let Self { present, changed, opaque, .. } = &mut listing;
+        let Self { present, changed, opaque, logs, .. } = &mut listing;
         present.sort_unstable();
         let journals = changed
             .iter()
             .filter(|(path, found)| found.kind == Kind::File && is_journal(disk, path));
-        opaque.extend(journals.map(|(path, _)| (path.clone(), Reason::DatabaseJournal)));
+        for (path, found) in journals {
+            opaque.insert(path.clone(), Reason::DatabaseJournal);
+            if found.stamp.size > 0 && path.as_str().ends_with("-wal") {
+                logs.extend(database_of(path).map(|database| (path.clone(), database)));
+            }
+        }
         changed.retain(|path, _| covering(opaque, path).is_none());
         Ok((!is_cancelled).then_some(listing))
     }
@@ -133,10 +139,14 @@ impl Round<'_> {
     fn scan_root(&mut self, root: Option<&RelPath>) -> Result<bool, Pause> {
         let agreed = &self.state.trees.agreed;
         let listing = Listing::scan(root, self.config, agreed, self.disk, self.observer)?;
-        let Some(Listing { present, changed, opaque, unnamed }) = listing else { return Ok(false) };
+        let Some(Listing { present, changed, opaque, logs, unnamed }) = listing else {
+            return Ok(false);
+        };
         let local = &mut self.state.trees.local;
         take_within(&mut local.opaque, root);
         local.opaque.extend(opaque);
+        take_within(&mut local.logs, root);
+        local.logs.extend(logs);
         let prefix = root.map_or(String::new(), |root| format!("{root}/"));
         local.unnamed.retain(|name, _| !name.starts_with(&prefix));
         local.unnamed.extend(unnamed);

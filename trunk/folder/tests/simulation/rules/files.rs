@@ -200,6 +200,24 @@ fn an_open_database_is_neither_read_nor_replaced() {
 }
 
 #[test]
+fn a_saved_database_is_unsaved_while_its_write_ahead_log_has_contents() {
+    let mut rig = Rig::with(["other"]);
+    rig.write(LAPTOP, "mail.db", &[0; 512]);
+    rig.sync();
+    rig.write(LAPTOP, "mail.db-wal", &[]);
+    rig.sync();
+    assert!(rig.engine(LAPTOP).unsaved().is_empty());
+    rig.write(LAPTOP, "mail.db-wal", &[]);
+    rig.tamper(LAPTOP, "mail.db-wal", |node| node.contents = contents(&[8], true).into());
+    rig.sync();
+    let unsaved = rig.engine(LAPTOP).unsaved();
+    assert_eq!(Vec::from_iter(unsaved.iter().map(|it| it.path.as_str())), ["mail.db"]);
+    rig.remove(LAPTOP, "mail.db-wal");
+    rig.sync();
+    assert!(rig.engine(LAPTOP).unsaved().is_empty());
+}
+
+#[test]
 fn incoming_ignore_rules_are_written_before_anything_is_saved() {
     let mut rig = Rig::with(["in/a"]);
     rig.configure(DESK, |config| config.only = vec![path("in")]);
