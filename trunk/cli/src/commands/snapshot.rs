@@ -4,8 +4,7 @@ use super::folder::HOLDING_KIND;
 use crate::context::Context;
 use crate::{prompt, render};
 use clap::{Args, Subcommand};
-use rhizome_api::backup::HoldingReport;
-use rhizome_api::snapshot::{ExportRequest, PruneRequest, VerifyRequest};
+use rhizome_api::snapshot::{ExportAnswer, ExportRequest, PruneRequest, VerifyRequest};
 use rhizome_api::{
     ApiError, Empty, Exit, Method, Problem, SnapshotCreate, SnapshotExport, SnapshotList,
     SnapshotPrune, SnapshotVerify, word,
@@ -118,9 +117,7 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
                 ("rhizome recovery kit", "write down the kit; only it can decrypt this backup");
             let steps = answer.kit_unwritten.then_some(kit).into_iter().chain([(&*restore, what)]);
             context.next_steps(&Vec::from_iter(steps));
-            let mut folders = answer.holdings.iter().filter(|it| it.kind == HOLDING_KIND);
-            let lacks_files = folders.any(HoldingReport::is_failure);
-            if answer.left_out > 0 || !answer.spaces_failed.is_empty() || lacks_files {
+            if is_partial(&answer) {
                 return Ok(Exit::Partial);
             }
         }
@@ -146,6 +143,11 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
         }
     }
     Ok(Exit::Ok)
+}
+
+fn is_partial(answer: &ExportAnswer) -> bool {
+    let lacks_files = answer.holdings.iter().any(|it| it.kind == HOLDING_KIND && it.is_failure());
+    answer.left_out > 0 || !answer.spaces_failed.is_empty() || lacks_files
 }
 
 /// A path as the pod, which runs elsewhere, understands it.
