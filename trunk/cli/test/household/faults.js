@@ -23,6 +23,9 @@ export const FAULTS = {
 
 const COPY_OPTIONS = { recursive: true, preserveTimestamps: true };
 
+/** A host refuses to set a smaller quota. */
+const QUOTA_BYTES_MIN = 2 ** 20;
+
 function stopWith(signal) {
   return async (world, { machine }) => {
     if (!machine.isUp) return undefined;
@@ -43,7 +46,8 @@ async function tightenQuota(world) {
   const { host, laptop, desktop } = world.pods;
   await world.start(host);
   const { tenants } = await host.ask('admin.tenant.list');
-  const bytes = tenants.find(({ label }) => label === 'Ana').bytes + 2 * PHOTO_BYTES;
+  const used = tenants.find(({ label }) => label === 'Ana').bytes;
+  const bytes = Math.max(used + 2 * PHOTO_BYTES, QUOTA_BYTES_MIN);
   await world.setQuota(bytes);
   for (const pod of [laptop, desktop].filter(({ isUp }) => isUp)) {
     await until(`${pod.role} knows its quota`, async () =>
