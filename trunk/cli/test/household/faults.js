@@ -119,6 +119,8 @@ async function loseHost(world, { wait }) {
   const wasGreen = await areGreen(world, world.computers, wait);
   const { host: lost, laptop, desktop, ben } = world.pods;
   await world.destroy(lost);
+  // A dead connection lasts a minute, in which `peer remove` tries to fetch evicted files over it.
+  await Promise.all(world.computers.map((pod) => world.stop(pod)));
   for (const area of wasGreen ? [] : Object.keys(AREAS).filter(isFolder)) {
     const files = world.holdersOf(area).flatMap((pod) => [...readFolder(pod, area).values()]);
     world.oracle.waive(world.oracle.missing(area, new Map(files.entries())));
