@@ -3,6 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { lines } from '../../../../sdk/js/test/support/api.js';
+import { recentLogs } from '../../../../sdk/js/test/support/logs.js';
 import { PROGRAM, TIMEOUT_MS } from '../../../console/test/pod.js';
 
 /** The exit code of a command that did only part of its work. */
@@ -27,7 +28,7 @@ export async function attempt(pod, command, ...args) {
   const [code, output] = [error ? error.code : 0, stdout + stderr];
   const last = stdout.trim().split('\n').at(-1);
   const summary = `${pod.role}: \`${command}\` ${error?.killed ? 'hung' : `exited with ${code}`}`;
-  const report = `${summary}: ${output.slice(-2_000)}`;
+  const report = `${summary}: ${output.slice(-2_000)}${error?.killed ? recentLogs() : ''}`;
   assert.ok([0, 1, 3, 4, 5, 6, 7, 8, PARTIAL, 10].includes(code) && last.startsWith('{'), report);
   const { data, warnings = [] } = JSON.parse(last);
   return { code, data, warnings, output, report };

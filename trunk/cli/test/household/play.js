@@ -1,8 +1,10 @@
 // Plays a script in a new household.
 
 import assert from 'node:assert/strict';
+import { setTimeout } from 'node:timers/promises';
 import { AREAS, isFolder } from './areas.js';
 import { verify } from './claims.js';
+import { BRIEF_WAIT_MS } from './commands.js';
 import { audit } from './copies.js';
 import { create } from './edits.js';
 import { heal } from './heal.js';
@@ -10,8 +12,8 @@ import { ROWS, parse } from './script.js';
 import { World } from './world.js';
 
 /**
- * Returns how often each claim was tested. After a failure, it also returns the error and the lines
- * up to the failing one. What it passes to `log` is itself a script.
+ * Returns how often each claim was tested. After a failure, it also returns the error, the lines
+ * up to the failing one, and the pods' states. What it passes to `log` is itself a script.
  */
 export async function play(lines, log) {
   const [world, played] = [new World(), []];
@@ -32,10 +34,19 @@ export async function play(lines, log) {
     await timed('# end', () => finish(world));
     return { tested: world.tested };
   } catch (error) {
-    return { tested: world.tested, error, played };
+    return { tested: world.tested, error, played, states: await statesOf(world) };
   } finally {
     await world.close();
   }
+}
+
+/** What each running pod says about itself and its folders. A stuck pod must not hide the error. */
+async function statesOf(world) {
+  const late = setTimeout(BRIEF_WAIT_MS, 'no answer');
+  const ask = (pod, method) => Promise.race([pod.ask(method).then(JSON.stringify, String), late]);
+  const running = Object.values(world.pods).filter(({ isUp }) => isUp);
+  return Promise.all(running.flatMap((pod) => ['status', 'folder.list'].map(async (method) =>
+    `--- ${method} of ${pod.role} in ${pod.dir}\n${await ask(pod, method)}`)));
 }
 
 /** Every area starts with two synced files or documents. */

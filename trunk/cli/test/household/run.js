@@ -25,12 +25,13 @@ if (values.print) console.log(lines.join('\n'));
 else process.exit((await holds()) ? 0 : 1);
 
 async function holds() {
-  const { tested, error, played } = await play(lines, console.log);
+  const { tested, error, played, states } = await play(lines, console.log);
   const counts = Object.keys(CLAIMS).map((claim) => `${claim} ${tested.get(claim) ?? 0}`);
   console.log(`# claims tested: ${counts.join(', ')}`);
   if (values.tally) appendFileSync(values.tally, `${counts.join('\n')}\n`);
   if (!error) return true;
   console.error(error.claim ? error.message : error);
+  console.error(states.join('\n'));
   if (values.shrink) console.log((await shrink(played, failsLike(error))).join('\n'));
   return false;
 }
