@@ -32,7 +32,29 @@ const PROBE_PAUSE_MAX: Duration = Duration::from_secs(6 * 60 * 60);
 /// A peer that does not repeat its request within this time no longer needs the block.
 const REPEAT_TIMEOUT: Duration = Duration::from_secs(120);
 
-type Requests = BTreeMap<Cid, (BTreeSet<DeviceId>, Lease)>;
+type Requests = BTreeMap<Cid, Request>;
+
+/// The peers that lack an intact copy of one block.
+struct Request {
+    peers: BTreeSet<DeviceId>,
+    /// Those that were told that the block is here now. One that another device has repaired never
+    /// repeats its request, and telling it again would keep interrupting its connection.
+    notified: BTreeSet<DeviceId>,
+    _lease: Lease,
+}
+
+impl Request {
+    /// Returns whether the request is new.
+    fn add(&mut self, peer: DeviceId) -> bool {
+        self.notified.remove(&peer);
+        self.peers.insert(peer)
+    }
+
+    /// The peers to tell that the block is here. Each is returned once.
+    fn notify(&mut self) -> Vec<DeviceId> {
+        self.peers.iter().copied().filter(|peer| self.notified.insert(*peer)).collect()
+    }
+}
 
 /// The corrupt blocks that are not repaired yet.
 #[derive(Default)]
@@ -55,7 +77,7 @@ impl Corruption {
     pub(super) fn of(identity: &Identity) -> Self {
         let repairs = &identity.file_cache.repairs;
         let mut peers: BTreeMap<Cid, BTreeSet<DeviceId>> =
-            lock(&repairs.peers).iter().map(|(cid, (peers, _))| (*cid, peers.clone())).collect();
+            lock(&repairs.peers).iter().map(|(cid, it)| (*cid, it.peers.clone())).collect();
         peers.retain(|cid, _| !is_stored(identity, cid));
         Self { peers, own: lock(&repairs.own).clone() }
     }
@@ -89,7 +111,7 @@ fn note_blocks(identity: &Identity, peer: DeviceId, cids: &[Cid]) {
         let is_stored = is_stored(identity, cid);
         let mut requests = lock(&cache.repairs.peers);
         if is_stored {
-            is_changed |= requests.get_mut(cid).is_some_and(|(peers, _)| peers.remove(&peer));
+            is_changed |= requests.get_mut(cid).is_some_and(|it| it.peers.remove(&peer));
         } else if requests.len() < LOST_MAX && add(identity, &mut requests, peer, *cid) {
             is_changed = true;
             cache.losses.send_modify(|count| *count += 1);
@@ -102,8 +124,12 @@ fn note_blocks(identity: &Identity, peer: DeviceId, cids: &[Cid]) {
 
 /// Returns whether the request is new.
 fn add(identity: &Identity, requests: &mut Requests, peer: DeviceId, cid: Cid) -> bool {
-    let vacant = || (BTreeSet::new(), identity.file_cache.lease(&[cid]));
-    requests.entry(cid).or_insert_with(vacant).0.insert(peer)
+    let vacant = || Request {
+        peers: BTreeSet::new(),
+        notified: BTreeSet::new(),
+        _lease: identity.file_cache.lease(&[cid]),
+    };
+    requests.entry(cid).or_insert_with(vacant).add(peer)
 }
 
 /// Notes the blocks that a check left corrupt here, and that the `asked` peers could not supply.
@@ -133,7 +159,7 @@ pub(crate) fn note_check(
 /// The peers with a corrupt block that this pod cannot supply.
 pub(crate) fn corrupt_peers(identity: &Identity) -> BTreeSet<DeviceId> {
     let (requests, mut found) = (lock(&identity.file_cache.repairs.peers), BTreeSet::new());
-    for (cid, (peers, _)) in requests.iter() {
+    for (cid, Request { peers, .. }) in requests.iter() {
         if !peers.is_subset(&found) && !is_stored(identity, cid) {
             found.extend(peers.iter().copied());
         }
@@ -161,9 +187,9 @@ pub fn corrupt_on_peers(identity: &Identity) -> Result<BTreeSet<Cid>, ApiError> 
 
 /// Reconnects to the peers whose blocks are stored here now, which makes them repeat their repair.
 pub fn offer_repairs(identity: &Identity) {
-    let requests = lock(&identity.file_cache.repairs.peers);
-    let ready = requests.iter().filter(|(cid, _)| is_stored(identity, cid));
-    let peers = BTreeSet::from_iter(ready.flat_map(|(_, (peers, _))| peers.iter().copied()));
+    let mut requests = lock(&identity.file_cache.repairs.peers);
+    let ready = requests.iter_mut().filter(|(cid, _)| is_stored(identity, cid));
+    let peers = BTreeSet::from_iter(ready.flat_map(|(_, request)| request.notify()));
     drop(requests);
     for peer in peers {
         identity.connections().restart(&peer);
@@ -194,8 +220,8 @@ fn parse(line: &str) -> Option<(DeviceId, Cid)> {
 fn save(identity: &Identity) {
     let (mut requests, mut lines) =
         (lock(&identity.file_cache.repairs.peers), Vec::<String>::new());
-    requests.retain(|_, (peers, _)| !peers.is_empty());
-    for (cid, (peers, _)) in requests.iter() {
+    requests.retain(|_, request| !request.peers.is_empty());
+    for (cid, Request { peers, .. }) in requests.iter() {
         lines.extend(peers.iter().map(|peer| format!("{peer} {cid}\n")));
     }
     if lines.is_empty() {
@@ -285,7 +311,7 @@ fn forget_obsolete(
     listed_file_sets(index, &mut visit).map_err(|error| api_error::replica(&error))?;
     held_file_sets(index, &mut visit).map_err(|error| api_error::replica(&error))?;
     let mut is_changed = false;
-    for (cid, (peers, _)) in lock(requests).iter_mut() {
+    for (cid, Request { peers, .. }) in lock(requests).iter_mut() {
         let is_obsolete = unused.contains(cid) || (has_timed_out && is_stored(identity, cid));
         let before = peers.len();
         peers.retain(|peer| !is_obsolete && live.contains(peer));
@@ -301,6 +327,16 @@ fn forget_obsolete(
 mod tests {
     use super::*;
     use rhizome_block::Codec;
+
+    #[test]
+    fn a_peer_is_notified_once_for_each_request() {
+        let (peer, _lease) = (DeviceId([0; 32]), super::super::FileCache::default().lease(&[]));
+        let mut request = Request { peers: BTreeSet::new(), notified: BTreeSet::new(), _lease };
+        for _ in 0..2 {
+            request.add(peer);
+            assert_eq!([request.notify(), request.notify()], [vec![peer], vec![]]);
+        }
+    }
 
     #[test]
     fn a_stored_request_is_read_and_a_malformed_one_is_skipped() {
