@@ -39,7 +39,9 @@ pub(crate) fn risks(verdict: &Safety, look: &Look) -> String {
 fn risk(risk: &Risk, look: &Look) -> String {
     let sign = match risk.kind {
         RiskKind::Lost => look.paint(Tone::Bad, "✘"),
-        RiskKind::Unsaved | RiskKind::OneCopy => look.paint(Tone::Attention, "!"),
+        RiskKind::Unsaved | RiskKind::OneCopy | RiskKind::Unavailable | RiskKind::DirectoryOnly => {
+            look.paint(Tone::Attention, "!")
+        }
     };
     let files = risk.kind.describe(risk.count);
     let mut out = format!("{sign} {}: {files}\n", clean_line(&risk.holding));

@@ -1,4 +1,4 @@
-//! File sets that a pod leaves to its cloud peer and fetches on demand.
+//! File sets that a pod leaves to its cloud peer or has no room for, and fetches on demand.
 //!
 //! Such a set has a `LISTED` row instead of a `PIN` row, and any of its blocks may be cached.
 //! [`plan`] chooses what to evict, outside the replica's task. This module applies the result and
@@ -26,6 +26,10 @@ pub(crate) const HAS_CACHE: bool = cfg!(not(target_family = "wasm"));
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct CacheChange {
     is_on_demand: bool,
+    /// Whether the disk is the reason, which needs no cloud peer.
+    lacks_room: bool,
+    /// The manifests of file sets to list.
+    list: Vec<Block>,
     /// The sets to evict, each with those of its blocks that are deleted.
     evict: Vec<(Cid, Vec<Cid>)>,
     /// Listed sets that are held again, because all of their blocks are cached.
@@ -35,6 +39,12 @@ pub struct CacheChange {
 }
 
 impl CacheChange {
+    /// Lists these file sets, and declines all further ones, because the disk is too small.
+    #[must_use]
+    pub fn without_room(list: Vec<Block>) -> Self {
+        Self { is_on_demand: true, lacks_room: true, list, ..Self::default() }
+    }
+
     /// Cancels the evictions of blocks that have come into use since the plan began.
     pub fn spare(&mut self, policy: &CachePolicy) {
         let is_used =
@@ -114,7 +124,12 @@ impl Transfers {
         change: CacheChange,
     ) -> Result<bool> {
         let was_on_demand = self.is_on_demand;
-        self.is_on_demand = change.is_on_demand && may_cache(members);
+        self.is_on_demand = change.is_on_demand && (change.lacks_room || may_cache(members));
+        for set in change.list.into_iter().filter(|set| file_set(&set.bytes).is_some()) {
+            if io.access.index.get(&rows::pin_key(&set.cid))?.is_none() {
+                io.access.index.put(rows::listed_key(&set.cid), set.bytes);
+            }
+        }
         for (device, set) in change.void.iter().filter(|it| !members.state().is_live(&it.0)) {
             io.access.index.remove(rows::kept_key(device, set));
         }

@@ -36,6 +36,12 @@ pub(crate) const FILE_SET_MARKER: &[u8] = b"files";
 /// The `root` of a file set in which every block is a whole file starts with these bytes.
 pub(crate) const SMALL_FILES_MARKER: &[u8] = b"files*";
 
+/// Follows the stated size of a file set whose author did not store it.
+pub(crate) const DIRECTORY_ONLY_SUFFIX: &[u8] = b":directory";
+
+/// No pod writes a larger set of small files.
+const SMALL_FILES_BYTES_MAX: u64 = 16 << 20;
+
 const SIGN_DOMAIN: &str = "manifest";
 
 kind! {
@@ -141,7 +147,22 @@ impl Manifest {
     #[must_use]
     pub fn stated_bytes(&self) -> Option<u64> {
         let rest = self.root.strip_prefix(self.marker()).filter(|_| self.is_file_set())?;
+        let rest = rest.strip_suffix(DIRECTORY_ONLY_SUFFIX).unwrap_or(rest);
         std::str::from_utf8(rest.strip_prefix(b":")?).ok()?.parse().ok()
+    }
+
+    /// The stated size of a file set, or else an estimate that is not too low.
+    #[must_use]
+    pub fn estimated_bytes(&self) -> u64 {
+        let full = self.blocks.len() as u64 * rhizome_block::BLOCK_BYTES_MAX as u64;
+        let estimate = if self.has_small_files() { full.min(SMALL_FILES_BYTES_MAX) } else { full };
+        self.stated_bytes().unwrap_or(estimate)
+    }
+
+    /// Whether its author had no room for it, and rebuilds its blocks from a synced directory.
+    #[must_use]
+    pub fn is_directory_only(&self) -> bool {
+        self.root.ends_with(DIRECTORY_ONLY_SUFFIX) && self.stated_bytes().is_some()
     }
 
     /// The start of `root` that determines an attachment's kind. Empty for an ordinary one.

@@ -3,6 +3,7 @@
 use crate::peers::hello::send_hello;
 use crate::pins::cache::plan::CacheView;
 use crate::pins::cache::{CacheChange, HAS_CACHE, may_cache};
+use crate::pins::manifest::DIRECTORY_ONLY_SUFFIX;
 use crate::pins::{can_send_manifest, read_block, store_block, with_root};
 use crate::{
     Access, CloseReason, CommandError, Feature, Io, KnownSets, Manifest, ManifestError, Message,
@@ -43,6 +44,18 @@ impl Replica {
         }
         self.batch.stage_manifest(manifest, Some(ticket));
         Ok(())
+    }
+
+    /// Signs the manifest of a file set that this device does not store; see
+    /// [`Manifest::is_directory_only`]. `None` if it may not write, or the set states no size.
+    #[must_use]
+    pub fn sign_directory_only(&self, set: PinSet) -> Option<Block> {
+        let root = [&set.root, DIRECTORY_ONLY_SUFFIX].concat();
+        let manifest = Manifest::new(set.purpose, self.order.applied(), set.cids, root);
+        let is_valid = manifest.is_directory_only()
+            && manifest.blocks.len() <= PIN_BLOCKS_MAX
+            && self.members.may_author_set(&self.device(), set.purpose);
+        is_valid.then(|| manifest.sign(self.keys.signing()))
     }
 
     /// Handles a peer's offer of a pin set.
@@ -192,6 +205,14 @@ impl Replica {
     /// The sets that a connected peer has reported storing.
     pub fn sets_of(&self, peer: &DeviceId) -> impl Iterator<Item = Cid> {
         self.peers.get(peer).into_iter().flat_map(|peer| peer.kept.iter().copied())
+    }
+
+    /// The size of the file sets that are being fetched, including what has arrived of them.
+    #[must_use]
+    pub fn incoming_file_bytes(&self) -> u64 {
+        let sets = self.transfers.incoming_manifests().filter_map(Manifest::of_row);
+        let files = sets.filter(Manifest::is_file_set);
+        files.map(|set| set.estimated_bytes()).fold(0, u64::saturating_add)
     }
 
     /// How many blocks of incoming pin sets are missing. A block counts once for each peer that it

@@ -4,13 +4,12 @@ use super::dag::damaged;
 use super::sets;
 use super::spool::Spool;
 use rhizome_api::{ApiError, Problem};
-use rhizome_block::{BLOCK_BYTES_MAX, Block, Cid};
+use rhizome_block::{Block, Cid};
 use rhizome_log::Overlay;
 use rhizome_node::file_cache::{fetch_blocks, rebuild_blocks};
 use rhizome_node::identity::pins::blocks_of;
 use rhizome_node::{Identity, api_error};
 use rhizome_replica::{Access, Manifest, read_block};
-use rhizome_store::has_room_for;
 use std::sync::Arc;
 use tokio::task::{JoinHandle, block_in_place, spawn_blocking};
 
@@ -139,12 +138,7 @@ impl SetReader {
         }
     }
 
-    /// Fetched blocks pass through the cache, so a full disk omits them instead of failing.
     async fn fetch(&self, cids: Vec<Cid>) -> Result<Vec<Block>, ApiError> {
-        let bytes_max = (cids.len() * BLOCK_BYTES_MAX) as u64;
-        if !has_room_for(&self.identity.home.store_dir(), bytes_max).unwrap_or(true) {
-            return Err(damaged("cannot fetch a file for the backup: the pod's disk is full"));
-        }
         let fetched = Box::pin(fetch_blocks(&self.identity, &cids)).await?;
         let block = |(cid, bytes): (Cid, Option<Vec<u8>>)| match bytes {
             Some(bytes) => Ok(Block { cid, bytes }),

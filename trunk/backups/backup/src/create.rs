@@ -12,6 +12,7 @@ use rhizome_node::peers::hosts;
 use rhizome_node::{Caller, Identity, api_error, snapshot};
 use rhizome_replica::Replica;
 use rhizome_schema::Timestamp;
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -115,7 +116,7 @@ async fn write_checkpoint(
     path: &Path,
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
-    let (backup, manifest) = LiveBackup::at(identity, id, runs, listing).await?;
+    let (backup, manifest) = LiveBackup::at(identity, id, runs, listing, &BTreeSet::new()).await?;
     let written = write_file(identity, backup, path, events).await;
     let is_damaged = written.as_ref().is_err_and(|error| error.id == Problem::DAMAGED.id);
     if is_damaged && snapshot::is_outlived(identity, &manifest).await? {
@@ -133,7 +134,7 @@ async fn write_detached(
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
     let scratch = path.parent().unwrap_or(path);
-    let backup = LiveBackup::detached(identity, runs, listing, scratch).await?;
+    let backup = LiveBackup::detached(identity, runs, listing, &BTreeSet::new(), scratch).await?;
     write_file(identity, backup, path, events).await
 }
 

@@ -47,7 +47,7 @@ impl LiveBackup {
         rhizome_node::identity::repair::refuse_hidden_documents(identity).await?;
         let runs = settled_runs(identity).await?;
         if !may_publish_checkpoint(identity).await? {
-            return Self::detached(identity, runs, listing, scratch).await;
+            return Self::detached(identity, runs, listing, copied, scratch).await;
         }
         if let Some(id) = snapshot::current(identity).await? {
             match Self::checked(identity, id, runs.clone(), listing, copied).await {
@@ -59,7 +59,7 @@ impl LiveBackup {
         }
         match snapshot::cut_confirmed(identity).await {
             Err(error) if error.id == Problem::DISK.id => {
-                Self::detached(identity, runs, listing, scratch).await
+                Self::detached(identity, runs, listing, copied, scratch).await
             }
             cut => Self::checked(identity, cut?.snapshot.id, runs, listing, copied).await,
         }
@@ -88,6 +88,17 @@ impl LiveBackup {
         })
     }
 
+    /// Whether `contents` lacks only old versions that were never stored. That is no failure.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the replica is closed or its index is unreadable.
+    pub async fn lacks_only_overwritten(&self) -> Result<bool, ApiError> {
+        let (roots, facts) = (self.omitted_attachments()?, Facts::of(&self.identity).await?);
+        Ok(!roots.is_empty()
+            && block_in_place(|| file_cache::are_overwritten(&self.identity, &facts, &roots))?)
+    }
+
     fn omitted_attachments(&self) -> Result<BTreeSet<Cid>, ApiError> {
         let mut roots = self.referenced.clone();
         for manifest in &self.contents.attachments {
@@ -104,12 +115,13 @@ impl LiveBackup {
         identity: &Arc<Identity>,
         runs: Vec<Run>,
         listing: Option<&[u8]>,
+        copied: &BTreeSet<Cid>,
         scratch: &Path,
     ) -> Result<Self, ApiError> {
         let mut spool = block_in_place(|| Spool::create(scratch));
         let mut sink = |block: Block| spool.add(block);
         let (base, checkpoint) = snapshot::detached::cut_into(identity, &mut sink).await?;
-        Self::new(identity, (checkpoint, spool), &base, runs, listing).await
+        Self::new(identity, (checkpoint, spool), &base, runs, listing, copied).await
     }
 
     /// The stored checkpoint `id` and the events of `runs` after it. Also returns its manifest.
@@ -118,11 +130,12 @@ impl LiveBackup {
         id: String,
         runs: Vec<Run>,
         listing: Option<&[u8]>,
+        copied: &BTreeSet<Cid>,
     ) -> Result<(Self, Manifest), ApiError> {
         let (snapshot, manifest, checkpoint) = snapshot::find(identity, Some(id)).await?;
         let cid = snapshot.id.parse::<Cid>().map_err(|error| api_error::internal(&error))?;
         let stored = (cid, Spool::default());
-        Ok((Self::new(identity, stored, &checkpoint.base, runs, listing).await?, manifest))
+        Ok((Self::new(identity, stored, &checkpoint.base, runs, listing, copied).await?, manifest))
     }
 
     async fn new(
@@ -131,6 +144,7 @@ impl LiveBackup {
         base: &Base,
         runs: Vec<Run>,
         listing: Option<&[u8]>,
+        copied: &BTreeSet<Cid>,
     ) -> Result<Self, ApiError> {
         let facts = Facts::of(identity).await?;
         let referenced = block_in_place(|| -> Result<BTreeSet<Cid>, ApiError> {
@@ -140,7 +154,8 @@ impl LiveBackup {
         })?;
         let (mut attachments, missing) =
             block_in_place(|| sets::select(identity.handle.index(), referenced.clone()))?;
-        for manifest in block_in_place(|| file_cache::partial_sets(identity, &attachments))? {
+        for manifest in block_in_place(|| file_cache::partial_sets(identity, &attachments, copied))?
+        {
             attachments.push(manifest.cid);
             spool.add(manifest);
         }
@@ -161,7 +176,7 @@ impl LiveBackup {
         listing: Option<&[u8]>,
         copied: &BTreeSet<Cid>,
     ) -> Result<Self, ApiError> {
-        let (backup, _) = Self::at(identity, id, runs, listing).await?;
+        let (backup, _) = Self::at(identity, id, runs, listing, copied).await?;
         let mut checkpoint = backup.set(backup.contents.checkpoint, copied)?;
         while checkpoint.next_batch().await?.is_some() {}
         Ok(backup)

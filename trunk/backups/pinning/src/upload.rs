@@ -102,6 +102,9 @@ impl<'a> Uploader<'a> {
                 Err(error) => return Err(error),
             }
         }
+        if backup.missing > 0 && backup.lacks_only_overwritten().await? {
+            backup.missing = 0;
+        }
         let blocks = block_in_place(|| backup.contents.to_blocks());
         let root = blocks[0].cid;
         for block in blocks {

@@ -8,7 +8,13 @@ import { button, linkButton } from '../ui/controls.js';
 import { h } from '../ui/dom.js';
 import { href } from '../ui/route.js';
 
-const STATES = { lost: 'lost', unsaved: 'not saved', 'one-copy': 'with one copy' };
+const STATES = {
+  lost: 'lost',
+  unsaved: 'not saved',
+  unavailable: 'unavailable',
+  'directory-only': 'only in synced directories',
+  'one-copy': 'with one copy',
+};
 
 /**
  * Leads from Home to the list of lost files.

@@ -27,6 +27,8 @@ const HEADINGS = {
   shared: ['Shared items are synced'],
   lost: ['Files lost'],
   unsaved: ['Files not saved'],
+  unavailable: ['Files unavailable'],
+  'directory-only': ['Files without a stored copy'],
   'one-copy': ['Files with one copy'],
   'low-disk': ['Low disk space'],
   locked: ['Locked'],

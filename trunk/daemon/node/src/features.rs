@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use futures_util::future::BoxFuture;
 use rhizome_api::status::{Finding, StatusAnswer};
 use rhizome_api::{ApiError, Secret};
+use rhizome_block::Cid;
 use rhizome_channel::SPACE_PREFIX;
 use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_net::{FrameReceiver, FrameSender, Incoming};
@@ -122,6 +123,19 @@ pub trait IdentityHook: Send + Sync {
     fn backed_up_ms(&self, _node: &Node, _identity: &Identity) -> Option<u64> {
         None
     }
+
+    /// The verified bytes of those blocks of an identity or space that the feature's backups have.
+    async fn backed_up_blocks(
+        &self,
+        _node: &Node,
+        _replica: &Identity,
+        _cids: &[Cid],
+    ) -> BTreeMap<Cid, Vec<u8>> {
+        BTreeMap::new()
+    }
+
+    /// Attachments of an identity or space may be lost. Stores those that its backups have.
+    async fn repair_from_backups(&self, _node: &Node, _replica: &Arc<Identity>) {}
 
     /// Saves what belongs in the identity or space `replica`, but is only on the disk so far. It
     /// must end within a bounded time. The feature's holdings report what remains unsaved.

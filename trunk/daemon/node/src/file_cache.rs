@@ -5,7 +5,10 @@
 //!
 //! - `settings`: the pod's cache size, which its identities and spaces share
 //! - `lease`: protection from eviction
-//! - `fetch`: reading a block from the store, a synced directory or a peer
+//! - `room`: how much of the disk the contents may take
+//! - `directory_only`: the sets that do not fit
+//! - `fetch`: reading a block from the store, a synced directory, a peer or a backup
+//! - `transit`, `backups`: the last two, without storing it
 //! - `source`: rebuilding blocks from the synced directories
 //! - `offers`, `supply`: sending those blocks to peers
 //! - `placement`: which devices have a file's contents
@@ -20,6 +23,8 @@
 
 mod arrivals;
 mod availability;
+pub(crate) mod backups;
+mod directory_only;
 mod evacuate;
 mod exposure;
 mod fetch;
@@ -29,15 +34,18 @@ mod offers;
 mod placement;
 mod references;
 pub(crate) mod repairs;
+mod room;
 mod salvage;
 mod settings;
 mod source;
 pub(crate) mod supply;
+mod transit;
 
 pub use availability::fetch_files;
+pub use directory_only::{directory_only, list_directory_only};
 pub use evacuate::{evacuate, last_copies, removal_caution};
-pub use exposure::{Exposure, Storage, count_missing_current};
-pub use fetch::{await_blocks, fetch_blocks};
+pub use exposure::{Exposure, Storage, are_overwritten, count_missing_current};
+pub use fetch::{await_blocks, fetch_blocks, read_blocks};
 pub use file_scans::Derived;
 pub(crate) use file_scans::FileScans;
 pub use lease::Lease;
@@ -45,11 +53,13 @@ pub use offers::partial_sets;
 pub use placement::{Holders, Placement};
 pub use references::{References, references};
 pub use repairs::{corrupt_on_peers, offer_repairs};
+pub use room::{Room, list as list_sets};
 pub use salvage::{corrupt_files, salvage_sets};
 pub use settings::CacheSettings;
-pub use source::{BlockSource, local_block, rebuild_blocks};
+pub use source::{BlockSource, local_block, present_files, rebuild_blocks};
 pub(crate) use source::{repair_blocks, unstored};
 
+use crate::node::WeakNode;
 use crate::{Identity, Node, api_error};
 use lease::{Hold, Leases};
 use rhizome_api::ApiError;
@@ -57,7 +67,7 @@ use rhizome_block::Cid;
 use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_home::disk_space::folder_bytes;
 use rhizome_identity::{DeviceId, DeviceKind};
-use rhizome_replica::{Command, Replica};
+use rhizome_replica::{CachePolicy, Command, Replica};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::{Duration, Instant};
@@ -85,6 +95,10 @@ pub struct FileCache {
     repairs: repairs::RepairRequests,
     /// Unset on a host, and in a pod that cannot sync folders.
     source: OnceLock<Box<dyn BlockSource>>,
+    /// Unset on a host.
+    node: OnceLock<WeakNode>,
+    gauge: room::Gauge,
+    transit: transit::Transit,
     offers: offers::Offers,
     requests: supply::Requests,
     unoffered: Mutex<arrivals::Unoffered>,
@@ -150,6 +164,10 @@ impl FileCache {
         self.source.get_or_init(|| source);
     }
 
+    pub(crate) fn set_node(&self, node: &Node) {
+        self.node.get_or_init(|| WeakNode::of(node));
+    }
+
     fn usage(&self) -> Usage {
         *lock(&self.usage)
     }
@@ -163,6 +181,7 @@ impl FileCache {
 pub async fn trim(node: &Node, identity: &Identity) -> Result<Usage, ApiError> {
     let mut limit = identity.file_cache.limit.lock().await;
     *limit = limit_of(node, identity).await?;
+    identity.file_cache.gauge.set_keeps_all(keeps_all(node).await?);
     trim_to(identity, *limit).await
 }
 
@@ -192,16 +211,24 @@ pub async fn limit_of(node: &Node, identity: &Identity) -> Result<Option<u64>, A
     }
     let Some(limit) = node.cache_settings().limit_bytes()? else { return Ok(None) };
     // A space does not know the kinds of its members' devices.
-    for person in node.identities().iter().filter(|it| identity.is_space() && !it.hosted) {
-        if person.handle.look(|replica, _| is_home_server(replica)).await? {
-            return Ok(None);
-        }
+    if identity.is_space() && keeps_all(node).await? {
+        return Ok(None);
     }
     let all = [node.identities(), node.spaces()].concat();
     let others = all.iter().filter(|it| it.id() != identity.id()).map(|it| it.file_cache.usage());
     let others = others.filter(|it| it.is_limited && it.bytes > 0);
     let (count, used) = others.fold((1, 0), |(count, used), it| (count + 1, used + it.bytes));
     Ok(Some(limit.saturating_sub(used).max(limit / count)))
+}
+
+/// Whether the pod is meant to store every file.
+async fn keeps_all(node: &Node) -> Result<bool, ApiError> {
+    for person in node.identities().iter().filter(|it| !it.hosted) {
+        if person.handle.look(|replica, _| is_home_server(replica)).await.unwrap_or(false) {
+            return Ok(true);
+        }
+    }
+    Ok(node.cache_settings().limit_bytes()?.is_none())
 }
 
 fn is_home_server(replica: &Replica) -> bool {
@@ -213,7 +240,10 @@ async fn trim_to(identity: &Identity, limit: Option<u64>) -> Result<Usage, ApiEr
     let (cache, handle) = (&identity.file_cache, &identity.handle);
     cache.untrimmed_bytes.store(0, Ordering::Relaxed);
     let view = handle.look(|replica, _| replica.cache_view()).await?;
-    let plan = block_in_place(|| view.plan(handle.index(), &cache.leases.policy(limit)));
+    let plan = block_in_place(|| {
+        let room_bytes = cache.source.get().map(|_| Room::of(identity).bytes());
+        view.plan(handle.index(), &CachePolicy { room_bytes, ..cache.leases.policy(limit) })
+    });
     let plan = plan.map_err(|error| api_error::replica(&error))?;
     if let Some(mut change) = plan.change {
         change.spare(&cache.leases.policy(limit));
@@ -260,11 +290,18 @@ async fn check(node: &Node, identity: &Identity) -> Result<(), ApiError> {
     let (cache, before) = (&identity.file_cache, identity.file_cache.usage());
     let mut limit = cache.limit.lock().await;
     *limit = limit_of(node, identity).await?;
-    let is_large =
-        |limit: u64| block_in_place(|| folder_bytes(&identity.home.store_dir())) > limit / 8;
+    cache.gauge.set_keeps_all(keeps_all(node).await?);
+    let room = block_in_place(|| Room::of(identity));
+    let is_large = |limit: u64| {
+        room.bytes() < 0 || block_in_place(|| folder_bytes(&identity.home.store_dir())) > limit / 8
+    };
+    let is_busy = move |replica: &Replica| {
+        let incoming = replica.incoming_file_bytes();
+        replica.is_on_demand() || incoming > 0 && !room.fits(incoming, false)
+    };
     let is_due = before.listed_sets > 0
         || limit.is_some_and(|limit| cache.leases.has_selection() || is_large(limit))
-        || identity.handle.look(|replica, _| replica.is_on_demand()).await?;
+        || identity.handle.look(move |replica, _| is_busy(replica)).await?;
     if is_due && trim_to(identity, *limit).await?.bytes > before.bytes {
         // The shares of the others have shrunk.
         let all = [node.identities(), node.spaces()].concat();

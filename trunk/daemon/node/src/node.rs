@@ -69,6 +69,19 @@ pub struct Node {
     inner: Arc<Inner>,
 }
 
+/// A reference that does not keep the node alive, for what the node itself owns.
+pub(crate) struct WeakNode(std::sync::Weak<Inner>);
+
+impl WeakNode {
+    pub(crate) fn of(node: &Node) -> Self {
+        Self(Arc::downgrade(&node.inner))
+    }
+
+    pub(crate) fn upgrade(&self) -> Option<Node> {
+        Some(Node { inner: self.0.upgrade()? })
+    }
+}
+
 struct Inner {
     home: Home,
     options: PodOptions,

@@ -133,6 +133,8 @@ pub fn attend(node: Node, identity: Arc<Identity>, notices: NoticeReceiver) {
         node.tasks().spawn(refetch.in_current_span());
         let cache = crate::file_cache::run(node.clone(), Arc::downgrade(&identity));
         node.tasks().spawn(cache.in_current_span());
+        let repairs = crate::file_cache::backups::run(node.clone(), Arc::downgrade(&identity));
+        node.tasks().spawn(repairs.in_current_span());
         crate::checkpoint_sync::spawn_backfill(&identity);
         node.tasks().spawn(dial::keep_connected(node, identity).in_current_span());
     }

@@ -14,7 +14,7 @@ use rhizome_handlers::{BoxFuture, Pending, Platform};
 use rhizome_home::addresses_of;
 use rhizome_home::blocking::block_in_place;
 use rhizome_identity::{ControlLog, DeviceId, DeviceKeys, Genesis, IdentityId, SigningKeys};
-use rhizome_node::file_cache::{Exposure, Lease, Storage, await_blocks, fetch_files, local_block};
+use rhizome_node::file_cache::{Exposure, Lease, await_blocks, fetch_files, local_block};
 use rhizome_node::timing::Timing;
 use rhizome_node::{Identity, Node};
 use rhizome_replica::PinSet;
@@ -188,7 +188,7 @@ impl SpacePlatform for Pod {
     ) -> Pending<'a, Vec<Cid>> {
         Box::pin(async move {
             let exposure = Exposure::of(as_identity(replica), false).await?;
-            let lost = files.iter().filter(|file| exposure.storage(file) == Storage::Lost);
+            let lost = files.iter().filter(|file| exposure.is_lost(file));
             Ok(block_in_place(|| Vec::from_iter(lost.map(|file| file.link))))
         })
     }

@@ -92,4 +92,9 @@ pub enum RiskKind {
     OneCopy,
     /// Every known copy is missing or corrupt.
     Lost,
+    /// No device that has answered stores them. An absent one may.
+    Unavailable,
+    /// No pod has room for them, so they exist only in synced directories. Overwriting or deleting
+    /// them cannot be undone.
+    DirectoryOnly,
 }

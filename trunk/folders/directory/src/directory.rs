@@ -1,22 +1,24 @@
 //! [`Directory`]: the `Disk` of a real folder. It checks before each operation that the folder is
 //! still the one that the round began with.
 
-use crate::displaced::DisplacedFiles;
+use crate::displaced::{DisplacedFiles, version_in};
 use crate::error::{about, failed, raced};
 use crate::flush::Unsynced;
-use crate::names::{Names, Obstacle};
+use crate::names::{Entry, Names, Obstacle};
 use crate::platform::Dir;
-use crate::root::{Root, Volume};
+use crate::root::{DISPLACED, Root, Volume};
 use crate::rules::Rules;
 use crate::scan::Scan;
 use crate::watch::{Changes, Watcher};
 use crate::write::Writer;
 use crate::{marker, read, staging, state};
-use rhizome_files::{Kind, RelPath};
+use rhizome_files::{Kind, RelPath, VersionId};
 use rhizome_folder::{
     Attributes, Disk, DiskError, Displaced, DisplacedId, Expected, Found, Marker, Scanned, Source,
     StageId, Stamp,
 };
+use std::collections::BTreeMap;
+use std::ffi::{OsStr, OsString};
 use std::fmt;
 use std::io::Read;
 use std::ops::ControlFlow;
@@ -87,6 +89,30 @@ impl Directory {
         let resolved = self.attached.names.resolve(&root, path);
         let (parent, entry) = resolved.map_err(Obstacle::into_missing)?;
         read::read_at(&parent.dir, &entry, offset, buffer)
+    }
+
+    /// The names of the displaced files, by the version that each held. It changes nothing, so it
+    /// is safe beside a running sync.
+    pub fn displaced_names(&mut self) -> BTreeMap<VersionId, OsString> {
+        let area = self.open().ok().and_then(|root| root.existing_area(DISPLACED).ok()?);
+        let names = area.and_then(|area| area.names().ok()).unwrap_or_default();
+        names.into_iter().filter_map(|name| Some((version_in(&name)?, name))).collect()
+    }
+
+    /// Like [`Self::read_at`], for one of the [`Self::displaced_names`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if it has been discarded, or ends too early.
+    pub fn read_displaced_at(
+        &mut self,
+        name: &OsStr,
+        offset: u64,
+        buffer: &mut [u8],
+    ) -> Result<(), DiskError> {
+        let area = self.open()?.existing_area(DISPLACED).map_err(raced)?.ok_or_else(gone)?;
+        let entry = Entry { name: name.to_owned(), status: area.status(name).map_err(raced)? };
+        read::read_at(&area, &entry, offset, buffer)
     }
 
     /// Opens the directory for one operation, after recovering from an interrupted one.
@@ -312,6 +338,10 @@ impl Disk for Directory {
 
     fn displaced(&mut self) -> Result<Vec<Displaced>, DiskError> {
         self.write(|writer| writer.displaced.list(writer.root).map_err(failed))
+    }
+
+    fn free_bytes(&mut self) -> Option<u64> {
+        Some(self.open_top().ok()?.space()?.0)
     }
 
     fn discard(&mut self, id: DisplacedId) -> Result<(), DiskError> {

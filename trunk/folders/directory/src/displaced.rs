@@ -8,10 +8,10 @@ use crate::names::{Entry, Names, Obstacle, parent_of};
 use crate::platform::Dir;
 use crate::root::{DISPLACED, Root, STAGING};
 use crate::staging;
-use rhizome_files::RelPath;
+use rhizome_files::{RelPath, VersionId};
 use rhizome_folder::{Displaced, DisplacedId, Expected, StageId, Stamp};
 use std::collections::{BTreeMap, HashMap};
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::io::{self, ErrorKind, Seek, SeekFrom, Write};
 
 /// The log of original paths.
@@ -209,6 +209,11 @@ impl Record {
             other => other.and_then(|()| parent.dir.sync()).map(|()| true),
         }
     }
+}
+
+/// The version that the displaced file with this name held.
+pub(crate) fn version_in(name: &OsStr) -> Option<VersionId> {
+    Some(Record::parse(name.to_str()?, &HashMap::new())?.expected.version)
 }
 
 /// Reads the log, leaving out records that were written in part.

@@ -56,8 +56,10 @@ impl<'a> LocalFile<'a> {
         observer: &mut dyn Observer,
     ) -> Result<(Digest, Option<BlobRef>), Failure> {
         let size = self.found.stamp.size;
-        self.read(disk, observer, |reader| {
-            (size > 0).then(|| store.write(self.path, size, reader)).transpose()
+        self.read(disk, observer, |reader| match self.source {
+            _ if size == 0 => Ok(None),
+            Source::Path(path) => store.write_file(path, size, reader).map(Some),
+            Source::Displaced(_) => store.write(self.path, size, reader).map(Some),
         })
     }
 

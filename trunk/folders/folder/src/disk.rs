@@ -187,6 +187,11 @@ pub trait Disk {
     /// Fails if they cannot be listed.
     fn displaced(&mut self) -> Result<Vec<Displaced>, DiskError>;
 
+    /// The space that is left on the disk, if that is known.
+    fn free_bytes(&mut self) -> Option<u64> {
+        None
+    }
+
     /// Deletes a displaced file. This need not be durable.
     ///
     /// # Errors

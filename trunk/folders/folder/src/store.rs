@@ -82,6 +82,15 @@ pub trait Store {
         self.has_content(version)
     }
 
+    /// Whether a new version of a file with the same contents can refer to those of `version`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the replica cannot be read.
+    fn can_reuse_content(&mut self, version: &Version) -> Result<bool, StoreError> {
+        self.keeps_content(version)
+    }
+
     /// Streams a version's contents. It is not called for empty contents.
     ///
     /// # Errors
@@ -103,6 +112,21 @@ pub trait Store {
         size: u64,
         contents: &mut dyn Read,
     ) -> Result<BlobRef, StoreError>;
+
+    /// Like [`Store::write`], for the file that is at `path` on the disk. A store without room may
+    /// rely on that file instead of copying it.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Store::write`].
+    fn write_file(
+        &mut self,
+        path: &RelPath,
+        size: u64,
+        contents: &mut dyn Read,
+    ) -> Result<BlobRef, StoreError> {
+        self.write(path, size, contents)
+    }
 
     /// Applies `changes` in order, durably, in as few batches as the replica allows. Each change is
     /// atomic; an error or a crash may leave any prefix applied. Ended versions get `now_ms` as

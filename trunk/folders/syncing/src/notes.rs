@@ -227,6 +227,11 @@ impl Store for Vault {
         Ok(self.ledger.find(version.id).is_some() || self.files.store().keeps_content(version)?)
     }
 
+    fn can_reuse_content(&mut self, version: &Version) -> Result<bool, StoreError> {
+        let is_note = self.ledger.find(version.id).is_some();
+        Ok(is_note || self.files.store().can_reuse_content(version)?)
+    }
+
     fn read(&mut self, version: &Version) -> Result<Box<dyn Read + '_>, StoreError> {
         self.ledger.touch(version.id);
         match self.ledger.find(version.id) {
@@ -251,6 +256,18 @@ impl Store for Vault {
         let sha256 = Digest::of(&bytes);
         self.buffered.insert(sha256, bytes);
         Ok(ledger::placeholder(sha256, size))
+    }
+
+    fn write_file(
+        &mut self,
+        path: &RelPath,
+        size: u64,
+        contents: &mut dyn Read,
+    ) -> Result<BlobRef, StoreError> {
+        match note::may_be_note(path, size) {
+            true => self.write(path, size, contents),
+            false => self.files.store().write_file(path, size, contents),
+        }
     }
 
     fn commit(&mut self, changes: &[Change], now_ms: u64) -> Result<(), StoreError> {

@@ -5,8 +5,10 @@
 mod condition;
 mod contents;
 mod downloads;
+mod reader;
 mod recovery;
 mod source;
+mod streams;
 mod uploads;
 
 pub(crate) use condition::Condition;
@@ -64,8 +66,8 @@ impl PodStore {
         wake: Arc<Notify>,
     ) -> Self {
         Self {
-            changes: Changes::open(&replica, APP, folder.versions(), wake),
-            contents: Contents::new(Arc::clone(&replica), runtime.clone()),
+            changes: Changes::open(&replica, APP, folder.versions(), Arc::clone(&wake)),
+            contents: Contents::new(Arc::clone(&replica), runtime.clone(), wake),
             uploads: Uploads::new(Arc::clone(&replica), runtime.clone()),
             condition: Condition::default(),
             contested: BTreeSet::new(),
@@ -180,6 +182,11 @@ impl Store for PodStore {
         self.contents.is_kept(blob).map_err(|error| unavailable(&error))
     }
 
+    fn can_reuse_content(&mut self, version: &Version) -> Result<bool, StoreError> {
+        let Some(blob) = &version.content else { return Ok(true) };
+        self.contents.is_in_a_set(blob).map_err(|error| unavailable(&error))
+    }
+
     fn read(&mut self, version: &Version) -> Result<Box<dyn Read + '_>, StoreError> {
         let Some(blob) = &version.content else { return Ok(Box::new(std::io::empty())) };
         let reader = self.contents.read(blob);
@@ -194,6 +201,18 @@ impl Store for PodStore {
     ) -> Result<BlobRef, StoreError> {
         self.replica.file_cache().note_stored(size);
         self.uploads.write(size, contents)
+    }
+
+    fn write_file(
+        &mut self,
+        path: &RelPath,
+        size: u64,
+        contents: &mut dyn Read,
+    ) -> Result<BlobRef, StoreError> {
+        match self.uploads.has_room_for(size) {
+            true => self.write(path, size, contents),
+            false => self.uploads.list(size, contents),
+        }
     }
 
     fn commit(&mut self, changes: &[Change], now_ms: u64) -> Result<(), StoreError> {

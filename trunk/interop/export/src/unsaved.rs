@@ -64,11 +64,15 @@ pub async fn describe(folders: &[FolderStatus], client: &Client) -> Vec<String> 
 /// A paused folder has no risk, because its unsaved paths are unknown. So the reason decides, which
 /// counts the files with one copy only if nothing worse applies.
 fn lacks_files(folder: &HoldingStatus, risks: &[Risk]) -> bool {
-    let own = risks.iter().filter(|it| it.holding == folder.name && it.kind == RiskKind::OneCopy);
-    let one_copy = RiskKind::OneCopy.describe(own.map(|it| it.count).sum());
+    let is_reason = |kind: RiskKind| {
+        let own = risks.iter().filter(|it| it.holding == folder.name && it.kind == kind);
+        folder.reason == Some(kind.describe(own.map(|it| it.count).sum()))
+    };
     folder.copies == CopyState::Unknown
         && folder.backup != BackupCoverage::Included
-        && folder.reason.as_ref() != Some(&one_copy)
+        && ![RiskKind::OneCopy, RiskKind::DirectoryOnly, RiskKind::Unavailable]
+            .into_iter()
+            .any(is_reason)
 }
 
 fn holding_id(folder: &FolderStatus) -> String {

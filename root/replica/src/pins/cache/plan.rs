@@ -17,6 +17,10 @@ const SLACK_DIVISOR: u64 = 8;
 pub struct CachePolicy {
     /// The size of the cache. `None` keeps everything.
     pub limit_bytes: Option<u64>,
+    /// How many more bytes the disk has room for. It is negative if the pod takes too much.
+    pub room_bytes: Option<i64>,
+    /// Whether a set that does not fit is about to be offered.
+    pub lacks_room: bool,
     /// Whether to fetch on demand even before the cache is full.
     pub has_selection: bool,
     /// Whether to evict nothing for now.
@@ -80,14 +84,15 @@ impl CacheView {
     /// Plans the next change of the cache.
     ///
     /// A replica fetches everything until its file sets exceed the limit or it has a selection. It
-    /// then fetches on demand for as long as it lacks any set.
+    /// then fetches on demand for as long as it lacks any set. Without a cloud peer it evicts
+    /// nothing, and fetches on demand only while the sets that it lacks exceed its room.
     ///
     /// # Errors
     ///
     /// Fails if the index is unreadable.
     pub fn plan(&self, index: &dyn Index, policy: &CachePolicy) -> Result<CachePlan> {
         let (mut survey, mut change) = (Survey::of_blocks(index)?, CacheChange::default());
-        let (mut listed_sets, mut lost_sets) = (0, 0);
+        let (mut listed_sets, mut lost_sets, mut lacking_bytes) = (0, 0, 0_u64);
         scan_prefix(index, &[space::PIN], false, &mut |key, row| {
             match Cid::from_bytes(&key[1..]).ok().zip(Manifest::of_row(row)) {
                 Some((cid, set)) if set.is_file_set() => survey.add(cid, set, true, policy),
@@ -101,12 +106,16 @@ impl CacheView {
             lost_sets += u64::from(!holders.iter().any(|holder| self.live.contains(holder)));
             let removed = holders.iter().filter(|holder| !self.live.contains(holder));
             change.void.extend(removed.map(|holder| (*holder, cid)));
+            lacking_bytes = lacking_bytes.saturating_add(survey.lacking_bytes(&manifest));
             survey.add(cid, manifest, false, policy);
         })?;
         for manifest in self.incoming.iter().filter_map(|bytes| file_set(bytes)) {
+            lacking_bytes = lacking_bytes.saturating_add(survey.lacking_bytes(&manifest));
             survey.reference(manifest.blocks, policy);
         }
         if let Some(limit) = policy.limit_bytes.filter(|_| self.may_cache) {
+            let fitting = policy.room_bytes.map(|it| survey.used_bytes.saturating_add_signed(it));
+            let limit = fitting.map_or(limit, |fitting| fitting.min(limit));
             let is_full = survey.used_bytes > limit;
             // Support is unknown for a moment after each enrollment. That starts no download.
             change.is_on_demand = (self.is_supported || self.is_on_demand)
@@ -115,10 +124,13 @@ impl CacheView {
                 change.evict = survey.evict(&self.evictable, limit - limit / SLACK_DIVISOR);
             }
         }
+        let exceeds = |room: i64| lacking_bytes > room.max(0).unsigned_abs();
+        let lacks_room = policy.lacks_room || policy.room_bytes.is_some_and(exceeds);
+        change.is_on_demand |= lacks_room;
         let complete = survey.sets.iter().filter(|set| set.is_complete && !set.is_held);
         change.complete = complete.map(|set| set.cid).collect();
         let unchanged = CacheChange { is_on_demand: self.is_on_demand, ..CacheChange::default() };
-        let change = (change != unchanged).then_some(change);
+        let change = (change != unchanged).then_some(CacheChange { lacks_room, ..change });
         Ok(CachePlan { change, used_bytes: survey.used_bytes, listed_sets, lost_sets })
     }
 }
@@ -138,6 +150,14 @@ impl Survey {
         if !blocks.is_empty() {
             self.sets.push(CachedSet { cid, is_held, is_complete: blocks.len() == count, blocks });
         }
+    }
+
+    fn lacking_bytes(&self, set: &Manifest) -> u64 {
+        let stored = set.blocks.iter().filter_map(|cid| self.blocks.get(cid));
+        let (count, bytes) = stored.fold((0, 0), |(count, bytes), block| {
+            (count + 1, bytes + u64::from(block.location.bytes))
+        });
+        if count == set.blocks.len() { 0 } else { set.estimated_bytes().saturating_sub(bytes) }
     }
 
     /// Spares the blocks of an ordinary attachment, which a synced file may share.

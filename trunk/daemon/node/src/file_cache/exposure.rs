@@ -3,7 +3,7 @@
 
 use super::arrivals::expects_sets;
 use super::repairs::{Corruption, corrupt_peers, is_stored};
-use super::{Derived, FileScans, Holders, Placement};
+use super::{Derived, FileScans, Holders, Placement, directory_only, present_files};
 use crate::Identity;
 use crate::documents::totals::Totals;
 use crate::identity::facts::{Facts, Member};
@@ -15,7 +15,7 @@ use rhizome_handlers::files::{Versions, folders};
 use rhizome_home::blocking::block_in_place;
 use rhizome_identity::DeviceId;
 use rhizome_schema::BlobRef;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The key of the cached result of [`count_missing_current`].
 const MISSING_CURRENT: &str = "missing current attachments";
@@ -31,6 +31,10 @@ pub enum Storage {
     OneHost,
     /// Only in one other pod.
     OnePod,
+    /// On no device, for lack of room. This pod saved them from its directory.
+    OwnDirectory,
+    /// The same, but another pod did. That one reports if its directory no longer has them.
+    OtherDirectory,
     /// On no known device, but one that has not answered may have them.
     Unknown,
     /// On no device.
@@ -49,6 +53,8 @@ pub struct Exposure<'a> {
     all: Option<Placement>,
     /// The first blocks of the attachments that are in no set with a holder.
     missing: BTreeSet<Cid>,
+    /// Those that a device has in its directory instead. They are not in `missing`.
+    directory_only: BTreeMap<Cid, DeviceId>,
 }
 
 /// Everything but the index that an exposure depends on.
@@ -130,8 +136,8 @@ impl<'a> Exposure<'a> {
         let revision = scans(identity).revision();
         let scan = |covers_held| Placement::scan(identity, &facts, &inputs.corruption, covers_held);
         let (remote, all) = (scan(false)?, inputs.has_unsent.then(|| scan(true)).transpose()?);
-        let missing = missing(identity, &facts)?;
-        Ok(Self { identity, facts, inputs, revision, remote, all, missing })
+        let (missing, directory_only) = missing(identity, &facts)?;
+        Ok(Self { identity, facts, inputs, revision, remote, all, missing, directory_only })
     }
 
     /// Visits the current versions of the `wanted` folders. The same pass serves the next
@@ -195,6 +201,15 @@ impl<'a> Exposure<'a> {
         !is_own && self.facts.others().any(|it| is_pod(it) && it.name == name)
     }
 
+    /// Whether no device has a file's contents, nor this pod's directory. It blocks.
+    #[must_use]
+    pub fn is_lost(&self, content: &BlobRef) -> bool {
+        match self.storage(content) {
+            Storage::OwnDirectory => present_files(self.identity, &[content.link]).is_empty(),
+            storage => storage == Storage::Lost,
+        }
+    }
+
     /// Where one file's contents are. It may read the index.
     #[must_use]
     pub fn storage(&self, content: &BlobRef) -> Storage {
@@ -202,11 +217,14 @@ impl<'a> Exposure<'a> {
         let is_host = |id: DeviceId| self.facts.members.get(&id).is_some_and(|it| !it.trusted);
         let is_cached = || content.depth == 0 && is_stored(self.identity, root);
         let absent = if self.silent().is_empty() { Storage::Lost } else { Storage::Unknown };
+        let author = self.directory_only.get(root);
         match self.remote.holders(root) {
             Some(Holders::Several) => Storage::Redundant,
             Some(Holders::One(id)) if is_host(id) => Storage::OneHost,
             Some(Holders::One(_)) => Storage::OnePod,
             Some(Holders::Nobody) if is_cached() => Storage::Here,
+            Some(Holders::Nobody) if author == Some(&self.facts.me) => Storage::OwnDirectory,
+            Some(Holders::Nobody) if author.is_some() => Storage::OtherDirectory,
             Some(Holders::Nobody) if self.remote.is_in_browser(root) => Storage::Unknown,
             Some(Holders::Nobody) => absent,
             None if self.missing.contains(root) && self.inputs.expects_sets => Storage::Unknown,
@@ -227,9 +245,25 @@ impl<'a> Exposure<'a> {
 /// Fails if the index is unreadable.
 pub fn count_missing_current(identity: &Identity, facts: &Facts) -> Result<u64, ApiError> {
     scans(identity).get(MISSING_CURRENT, || {
-        let value = pass(identity, &missing(identity, facts)?, &[], &mut |_, _| {})?;
+        let value = pass(identity, &missing(identity, facts)?.0, &[], &mut |_, _| {})?;
         Ok(Derived { value, is_perishable: false })
     })
+}
+
+/// Whether all of these attachments are old versions that only a directory ever had. No backup can
+/// get them any more, and status has warned of that. It blocks.
+///
+/// # Errors
+///
+/// Fails if the index is unreadable.
+pub fn are_overwritten(
+    identity: &Identity,
+    facts: &Facts,
+    roots: &BTreeSet<Cid>,
+) -> Result<bool, ApiError> {
+    let (_, directory_only) = missing(identity, facts)?;
+    Ok(roots.iter().all(|root| directory_only.contains_key(root))
+        && pass(identity, roots, &[], &mut |_, _| {})? == 0)
 }
 
 fn scans(identity: &Identity) -> &FileScans {
@@ -267,12 +301,19 @@ fn pass(
     Ok((missing.len() - old.difference(&current).count()) as u64)
 }
 
-fn missing(identity: &Identity, facts: &Facts) -> Result<BTreeSet<Cid>, ApiError> {
+/// The attachments that no device stores: those that are missing, and those in a directory.
+fn missing(
+    identity: &Identity,
+    facts: &Facts,
+) -> Result<(BTreeSet<Cid>, BTreeMap<Cid, DeviceId>), ApiError> {
     let (index, totals) = (identity.handle.index(), Totals::of(identity, facts)?);
     if totals.missing(index)? == 0 {
-        return Ok(BTreeSet::new());
+        return Ok(Default::default());
     }
     let roots = || totals.each_attachment().map(|(root, _)| root);
     let kept = pins::kept_of(index, roots())?;
-    Ok(roots().filter(|root| !kept.contains(root)).collect())
+    let mut missing = roots().filter(|root| !kept.contains(root)).collect();
+    let listed = directory_only(identity, facts, &missing)?;
+    missing.retain(|root| !listed.contains_key(root));
+    Ok((missing, listed))
 }

@@ -1,13 +1,15 @@
-//! Reads blocks from the store, or else from a synced directory, or else from a peer.
+//! Reads blocks from the store, or else from a synced directory, a peer or a backup, in that order.
 
-use super::{rebuild_blocks, trim_if_due};
+use super::{Room, backups, rebuild_blocks, transit, trim_if_due, unstored};
 use crate::{Identity, api_error};
 use rhizome_api::ApiError;
-use rhizome_block::{Cid, Codec};
+use rhizome_block::tree::WINDOW;
+use rhizome_block::{BLOCK_BYTES_MAX, Block, Cid, Codec};
 use rhizome_home::blocking::block_in_place;
 use rhizome_home::clock;
 use rhizome_log::Overlay;
 use rhizome_replica::{Access, read_block, space};
+use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 /// How long a peer may send nothing before the others are asked.
@@ -22,9 +24,9 @@ const OFFLINE_WAIT: Duration = Duration::from_secs(1);
 /// The second attempt follows a timeout, a new connection, or an eviction before the lease.
 const ATTEMPTS: usize = 2;
 
-/// Returns the bytes of each block or known manifest, in order. `None` means that neither this
-/// device nor a ready peer has an intact copy; an unreachable peer may. Pass about 16 MiB at once.
-/// Blocks from a peer are stored, and blocks from a directory are not.
+/// Returns the bytes of each block or known manifest, in order. `None` means that no intact copy is
+/// on this device, a ready peer or a backup; an unreachable peer may have one. Pass about 16 MiB at
+/// once. Blocks from a peer or a backup are stored if the disk has room for them.
 ///
 /// # Errors
 ///
@@ -34,12 +36,14 @@ pub async fn fetch_blocks(
     cids: &[Cid],
 ) -> Result<Vec<Option<Vec<u8>>>, ApiError> {
     let lease = identity.file_cache.lease(cids);
-    let mut blocks = vec![None; cids.len()];
-    let mut missing = read_stored(identity, cids, &mut blocks).await?;
-    let rebuilt = rebuild_blocks(identity, &missing).await?;
-    missing.retain(|cid| !rebuilt.contains_key(cid));
-    for (cid, block) in cids.iter().zip(&mut blocks).filter(|(_, block)| block.is_none()) {
-        *block = rebuilt.get(cid).cloned();
+    let (mut blocks, mut missing) = read_local(identity, cids).await?;
+    if missing.is_empty() {
+        return Ok(blocks);
+    }
+    let bytes_max = (missing.len().min(WINDOW) * BLOCK_BYTES_MAX) as u64;
+    if !block_in_place(|| Room::of(identity)).fits(bytes_max, false) {
+        fill(cids, &mut blocks, &read_remote(identity, missing).await?);
+        return Ok(blocks);
     }
     let local_bytes = size(&blocks);
     for _ in 0..ATTEMPTS {
@@ -49,10 +53,64 @@ pub async fn fetch_blocks(
         request(identity, missing).await?;
         missing = read_stored(identity, cids, &mut blocks).await?;
     }
+    let found = Box::pin(backups::read(identity, missing)).await;
+    if !found.is_empty() {
+        fill(cids, &mut blocks, &found);
+        let found = found.into_iter().map(|(cid, bytes)| Block { cid, bytes });
+        identity.handle.keep(found.collect()).await?;
+    }
     identity.file_cache.note_stored(size(&blocks) - local_bytes);
     drop(lease);
     trim_if_due(identity).await;
     Ok(blocks)
+}
+
+/// Like [`fetch_blocks`], but stores nothing.
+///
+/// # Errors
+///
+/// Fails if the identity is closed, or its store fails.
+pub async fn read_blocks(
+    identity: &Identity,
+    cids: &[Cid],
+) -> Result<Vec<Option<Vec<u8>>>, ApiError> {
+    let (mut blocks, missing) = read_local(identity, cids).await?;
+    if !missing.is_empty() {
+        fill(cids, &mut blocks, &read_remote(identity, missing).await?);
+    }
+    Ok(blocks)
+}
+
+/// Reads the store and the synced directories. Also returns the CIDs that a peer may supply.
+async fn read_local(
+    identity: &Identity,
+    cids: &[Cid],
+) -> Result<(Vec<Option<Vec<u8>>>, Vec<Cid>), ApiError> {
+    let mut blocks = vec![None; cids.len()];
+    let mut missing = read_stored(identity, cids, &mut blocks).await?;
+    let rebuilt = rebuild_blocks(identity, &missing).await?;
+    missing.retain(|cid| !rebuilt.contains_key(cid));
+    fill(cids, &mut blocks, &rebuilt);
+    Ok((blocks, missing))
+}
+
+async fn read_remote(
+    identity: &Identity,
+    mut cids: Vec<Cid>,
+) -> Result<BTreeMap<Cid, Vec<u8>>, ApiError> {
+    let mut found = BTreeMap::new();
+    if has_peer(identity).await? {
+        found = Box::pin(transit::from_peers(identity, cids.clone())).await?;
+        cids.retain(|cid| !found.contains_key(cid));
+    }
+    found.append(&mut Box::pin(backups::read(identity, cids)).await);
+    Ok(found)
+}
+
+fn fill(cids: &[Cid], blocks: &mut [Option<Vec<u8>>], found: &BTreeMap<Cid, Vec<u8>>) {
+    for (cid, block) in cids.iter().zip(blocks).filter(|(_, block)| block.is_none()) {
+        *block = found.get(cid).cloned();
+    }
 }
 
 /// Fetches blocks, and waits for those that no peer has yet, because they may be on their way. Each
@@ -63,8 +121,17 @@ pub async fn fetch_blocks(
 /// As for [`fetch_blocks`].
 pub async fn await_blocks(identity: &Identity, cids: &[Cid]) -> Result<(), ApiError> {
     let blocks = fetch_blocks(identity, cids).await?;
-    let missing =
-        Vec::from_iter(cids.iter().zip(blocks).filter(|it| it.1.is_none()).map(|it| *it.0));
+    let (absent, mut missing, mut passing) = (unstored(identity, cids), Vec::new(), Vec::new());
+    for (cid, block) in cids.iter().zip(blocks) {
+        match block {
+            None => missing.push(*cid),
+            Some(bytes) if absent.contains(cid) => passing.push((*cid, bytes)),
+            Some(_) => {}
+        }
+    }
+    if !passing.is_empty() {
+        transit::remember(identity, passing);
+    }
     if missing.is_empty() {
         return Ok(());
     }

@@ -21,6 +21,7 @@ pub(super) enum Hold {
     File(Cid),
     All,
     Selection,
+    NoRoom,
 }
 
 /// The leases of one cache.
@@ -53,6 +54,7 @@ impl Leases {
                 Hold::File(root) => policy.spared_files.extend([root]),
                 Hold::All => policy.spares_all = true,
                 Hold::Selection => policy.has_selection = true,
+                Hold::NoRoom => policy.lacks_room = true,
             }
         }
         policy

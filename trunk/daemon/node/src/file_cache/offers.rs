@@ -1,7 +1,8 @@
-//! Offers evicted file sets from the synced directories while none of their holders is connected.
+//! Offers listed file sets from the synced directories while none of their holders is connected.
 //!
 //! The peer fetches them like any other set, and `supply` answers its requests.
 
+use super::directory_only;
 use super::source::unstored;
 use crate::peers::connections::PeerState;
 use crate::{Identity, api_error};
@@ -73,6 +74,30 @@ pub(super) async fn update(identity: &Identity) -> Result<(), ApiError> {
     Ok(())
 }
 
+/// Starts a peer's offers again. Its hello means that it may take what it has declined.
+pub(super) fn restart(identity: &Identity, peer: DeviceId) {
+    let mut queues = lock(&identity.file_cache.offers.0);
+    if let Some(queue) = queues.get_mut(&peer) {
+        queue.waiting.clear();
+        queue.considered = queue.open.iter().map(|(set, _)| set.manifest.cid).collect();
+        identity.file_cache.leases.notify();
+    }
+}
+
+/// Spares a peer the offers of the sets that it lists already.
+pub(super) fn note_declined(identity: &Identity, peer: DeviceId, sets: &[Cid]) {
+    let Some(connection) = identity.connections().id(&peer) else { return };
+    if identity.file_cache.usage().listed_sets == 0 {
+        return;
+    }
+    let mut queues = lock(&identity.file_cache.offers.0);
+    let queue = queues.entry(peer).or_default();
+    if queue.connection != connection {
+        *queue = Queue { connection, ..Queue::default() };
+    }
+    queue.considered.extend(sets);
+}
+
 fn enqueue(identity: &Identity, peers: &BTreeMap<DeviceId, u64>) -> Result<(), ApiError> {
     let offers = &identity.file_cache.offers.0;
     for (cid, set) in unreachable_sets(identity)? {
@@ -82,7 +107,7 @@ fn enqueue(identity: &Identity, peers: &BTreeMap<DeviceId, u64>) -> Result<(), A
         if peers.keys().all(is_done) {
             continue;
         }
-        let local = local_set(identity, cid, set)?.map(Arc::new);
+        let local = local_set(identity, cid, set, &BTreeSet::new())?.map(Arc::new);
         let mut queues = lock(offers);
         for (&peer, &connection) in peers {
             let queue = queues.entry(peer).or_insert(Queue { connection, ..Queue::default() });
@@ -116,16 +141,21 @@ pub(super) async fn close(
 }
 
 /// New manifests for what this pod has of those `sets` that it cannot read whole now. One edited
-/// file would otherwise keep all other small files of its set out of a backup. It blocks.
+/// file would otherwise keep all other small files of its set out of a backup. The
+/// backup has the `copied` blocks already. It blocks.
 ///
 /// # Errors
 ///
 /// Fails if the index or the device's keys are unreadable.
-pub fn partial_sets(identity: &Identity, sets: &[Cid]) -> Result<Vec<Block>, ApiError> {
+pub fn partial_sets(
+    identity: &Identity,
+    sets: &[Cid],
+    copied: &BTreeSet<Cid>,
+) -> Result<Vec<Block>, ApiError> {
     let (sets, mut parts) = (BTreeSet::from_iter(sets), Vec::new());
     for (cid, set) in unreachable_sets(identity)? {
         if sets.contains(&cid) && set.has_small_files() {
-            let manifest = local_set(identity, cid, set)?.map(|local| local.manifest);
+            let manifest = local_set(identity, cid, set, copied)?.map(|local| local.manifest);
             parts.extend(manifest.filter(|manifest| manifest.cid != cid));
         }
     }
@@ -149,27 +179,32 @@ fn is_ready(identity: &Identity, device: &DeviceId) -> bool {
     identity.connections().state(device) == PeerState::Ready
 }
 
-/// The listed sets whose holders are all absent. A folder stores those without any holder again.
+/// The listed sets whose holders are all absent. One that has lost its last holder is left out,
+/// because a folder makes a new set of its files.
 fn unreachable_sets(identity: &Identity) -> Result<Vec<(Cid, Manifest)>, ApiError> {
     let (mut ready, mut sets) = (identity.connections().devices(), Vec::new());
     ready.retain(|device| is_ready(identity, device));
+    let released = directory_only::released(identity)?;
     let scanned = listed_file_sets(identity.handle.index(), &mut |cid, set, holders| {
-        if !holders.is_empty() && !holders.iter().any(|holder| ready.contains(holder)) {
+        let is_known = !holders.is_empty() || set.is_directory_only() && !released.contains(&cid);
+        if is_known && !holders.iter().any(|holder| ready.contains(holder)) {
             sets.push((cid, set));
         }
     });
     scanned.map(|()| sets).map_err(|error| api_error::replica(&error))
 }
 
-/// The files of a listed set that are cached or in a directory. If some are neither, the others get
-/// a manifest of this device, which is the same each time.
+/// The files of a listed set that are cached, `copied` or in a directory. If some are not, the others
+/// get a manifest of this device, which is the same each time.
 fn local_set(
     identity: &Identity,
     cid: Cid,
     mut set: Manifest,
+    copied: &BTreeSet<Cid>,
 ) -> Result<Option<LocalSet>, ApiError> {
     let Some(source) = identity.file_cache.source.get() else { return Ok(None) };
-    let present = source.present(identity, &set.blocks);
+    let mut present = source.present(identity, &set.blocks);
+    present.extend(set.blocks.iter().filter(|block| copied.contains(block)));
     let count = set.blocks.len();
     if set.has_small_files() {
         let absent = BTreeSet::from_iter(unstored(identity, &set.blocks));

@@ -41,6 +41,13 @@ pub async fn rebuild_blocks(
     Ok(block_in_place(|| source.rebuild(identity, &secrets, cids)))
 }
 
+/// Those of the files, each named by its first block, that seem to be in a synced directory. It
+/// blocks.
+#[must_use]
+pub fn present_files(identity: &Identity, roots: &[Cid]) -> BTreeSet<Cid> {
+    identity.file_cache.source.get().map(|it| it.present(identity, roots)).unwrap_or_default()
+}
+
 /// Replaces those of the `corrupt` blocks whose files are in a synced directory, and returns them.
 pub(crate) async fn repair_blocks(
     identity: &Identity,
@@ -67,14 +74,18 @@ pub(crate) async fn repair_blocks(
     Ok(repaired)
 }
 
-/// Reads a block from the store, or else from a synced directory. It asks no peer.
+/// Reads a block from the store, the last [`super::await_blocks`] or a synced directory. It asks
+/// no peer.
 ///
 /// # Errors
 ///
 /// Fails if the identity is closed, or its store fails.
 pub async fn local_block(identity: &Identity, cid: Cid) -> Result<Option<Vec<u8>>, ApiError> {
     match identity.handle.block(cid).await? {
-        None => Ok(rebuild_blocks(identity, &[cid]).await?.remove(&cid)),
+        None => match identity.file_cache.transit.recent(&cid) {
+            None => Ok(rebuild_blocks(identity, &[cid]).await?.remove(&cid)),
+            recent => Ok(recent),
+        },
         stored => Ok(stored),
     }
 }

@@ -3,8 +3,8 @@
 //! The blocks go straight to the connection. Storing them would overfill the cache, which evicts
 //! nothing while the cloud peer is absent.
 
-use super::offers;
 use super::source::{rebuild_blocks, unstored};
+use super::{offers, room};
 use crate::Identity;
 use crate::peers::is_live;
 use rhizome_api::ApiError;
@@ -33,15 +33,32 @@ impl Default for Requests {
 
 /// Sees a peer's message before the replica does. Returns `true` if it has taken the message over.
 pub(crate) async fn intercept(identity: &Arc<Identity>, peer: DeviceId, message: &Message) -> bool {
+    if identity.hosted {
+        return false;
+    }
+    if identity.file_cache.transit.take(peer, message) {
+        return true;
+    }
     if identity.file_cache.source.get().is_none() {
         return false;
     }
     match message {
         Message::WantBlocks { cids } => take_request(identity, peer, cids).await,
+        Message::Offer { manifest } => {
+            // If the identity is closed, the caller finds that out.
+            drop(room::check_offer(identity, manifest).await);
+            false
+        }
+        Message::Hello(_) => {
+            offers::restart(identity, peer);
+            false
+        }
         Message::Kept { pins } | Message::Declined { pins } => {
             // A peer that declines a set has noted this pod as its holder.
             let withdraws = matches!(message, Message::Declined { .. });
-            // If the identity is closed, the caller finds that out.
+            if withdraws {
+                offers::note_declined(identity, peer, pins);
+            }
             drop(offers::close(identity, peer, |set, _| pins.contains(set), withdraws).await);
             false
         }

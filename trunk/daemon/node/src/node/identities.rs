@@ -136,6 +136,9 @@ impl Node {
         if let Some(source) = self.features().new_block_source().filter(|_| !identity.hosted) {
             identity.file_cache.set_source(source);
         }
+        if !identity.hosted {
+            identity.file_cache.set_node(self);
+        }
         self.opened().insert(id, Arc::clone(&identity));
         peers::attend(self.clone(), Arc::clone(&identity), notices);
         if !identity.is_space() {

@@ -17,15 +17,18 @@ pub(super) fn with_risks(verdict: Safety, mut risks: Vec<Risk>) -> Safety {
         RiskKind::Lost => (SafetyLevel::Alarm, "lost"),
         RiskKind::Unsaved => (SafetyLevel::Waiting, "unsaved"),
         RiskKind::OneCopy => (SafetyLevel::Waiting, "one-copy"),
+        RiskKind::Unavailable => (SafetyLevel::Waiting, "unavailable"),
+        RiskKind::DirectoryOnly => (SafetyLevel::Waiting, "directory-only"),
     };
     let cause = cause.to_owned();
     match (verdict.level, worst) {
-        (SafetyLevel::Alarm, RiskKind::Unsaved | RiskKind::OneCopy) => {
-            Safety { sentence: format!("{} {files}", verdict.sentence), risks, ..verdict }
-        }
-        (SafetyLevel::Alarm, RiskKind::Lost) | (SafetyLevel::Waiting, RiskKind::OneCopy) => {
+        (SafetyLevel::Alarm, RiskKind::Lost)
+        | (SafetyLevel::Waiting, RiskKind::OneCopy | RiskKind::Unavailable) => {
             let sentence = format!("{files} {}", verdict.sentence);
             Safety { level, cause, sentence, hint: verdict.hint, risks }
+        }
+        (SafetyLevel::Alarm, _) => {
+            Safety { sentence: format!("{} {files}", verdict.sentence), risks, ..verdict }
         }
         // The other sentence would claim that everything is saved.
         _ => Safety { level, cause, sentence: files, hint: None, risks },
@@ -36,7 +39,9 @@ fn rank(kind: RiskKind) -> u8 {
     match kind {
         RiskKind::Lost => 0,
         RiskKind::Unsaved => 1,
-        RiskKind::OneCopy => 2,
+        RiskKind::Unavailable => 2,
+        RiskKind::DirectoryOnly => 3,
+        RiskKind::OneCopy => 4,
     }
 }
 
@@ -48,6 +53,10 @@ impl RiskKind {
             Self::Unsaved => counted(number, "file is not saved", "files are not saved"),
             Self::OneCopy => counted(number, "file has one copy", "files have one copy"),
             Self::Lost => counted(number, "file is lost", "files are lost"),
+            Self::Unavailable => counted(number, "file is unavailable", "files are unavailable"),
+            Self::DirectoryOnly => {
+                counted(number, "file is", "files are") + " only in synced directories"
+            }
         }
     }
 }

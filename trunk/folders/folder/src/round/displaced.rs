@@ -31,14 +31,19 @@ impl Round<'_> {
         }
         let mut known = std::mem::take(&mut self.state.displaced);
         let (mut next_ms, mut discarded) = (u64::MAX, 0);
-        for file in self.disk.displaced()? {
+        let files = self.disk.displaced()?;
+        let hold_ms = self.hold_ms(&files);
+        for file in files {
             let (version, stamp) = (file.expected.version, file.expected.stamp);
             let saved = known.remove(&file.id);
             let mut watch =
                 saved.unwrap_or(Watch { version, stamp, since_ms: file.expected.at_ms });
             let is_over = discarded >= DISCARDS_MAX || self.observer.is_cancelled();
-            let result =
-                if is_over { Err(Failure::Cancelled) } else { self.watch(&file, &mut watch) };
+            let result = if is_over {
+                Err(Failure::Cancelled)
+            } else {
+                self.watch(&file, &mut watch, hold_ms)
+            };
             let check_ms = match result {
                 Ok(Some(check_ms)) => check_ms,
                 Ok(None) => {
@@ -54,12 +59,29 @@ impl Round<'_> {
                 self.state.displaced.insert(file.id, watch);
             }
         }
+        if discarded > 0 {
+            self.state.queue.wake(|wait| wait.reason == Some(Reason::Full));
+        }
         self.state.displaced_ms = next_ms;
         Ok(())
     }
 
+    /// How long to keep files whose contents are in the history: only a moment if they take more
+    /// than the disk has left.
+    fn hold_ms(&mut self, files: &[Displaced]) -> u64 {
+        let bytes = files.iter().map(|it| it.found.stamp.size).fold(0, u64::saturating_add);
+        let is_full = bytes > 0 && self.disk.free_bytes().is_some_and(|free| free < bytes);
+        let limits = &self.config.limits;
+        if is_full { limits.racy_ms } else { limits.displaced_ms }
+    }
+
     /// Saves or discards a file if it is time to, and returns when to look at a kept one again.
-    fn watch(&mut self, file: &Displaced, watch: &mut Watch) -> Result<Option<u64>, Failure> {
+    fn watch(
+        &mut self,
+        file: &Displaced,
+        watch: &mut Watch,
+        hold_ms: u64,
+    ) -> Result<Option<u64>, Failure> {
         let (limits, stamp) = (&self.config.limits, file.found.stamp);
         if (stamp.size, stamp.mtime_ns) != (watch.stamp.size, watch.stamp.mtime_ns) {
             let quiet_ms = quiet_at_ms(file.found, self.now_ms, limits);
@@ -70,7 +92,7 @@ impl Round<'_> {
             let version = self.save_displaced(file, watch.version)?;
             *watch = Watch { version, stamp, since_ms: self.now_ms };
         }
-        let until_ms = watch.since_ms.saturating_add(limits.displaced_ms);
+        let until_ms = watch.since_ms.saturating_add(hold_ms);
         if self.now_ms < until_ms {
             return Ok(Some(until_ms.min(self.now_ms + MINUTE_MS)));
         }

@@ -204,7 +204,7 @@ impl Round<'_> {
             && let Some(version) = self.version(id)?
             && (version.sha256, version.size) == (sha256, file.found.stamp.size)
             && version.content.is_some()
-            && self.store.keeps_content(&version)?
+            && self.store.can_reuse_content(&version)?
         {
             return Ok(version.content);
         }

@@ -20,6 +20,8 @@ enum Cause {
     Lost,
     /// No known device has it, but one that has not answered may.
     Unanswered,
+    /// No pod has room for it.
+    OnlyInDirectories,
     OnlyInPin,
     OnlyHere,
     OnlyElsewhere,
@@ -111,7 +113,12 @@ fn find(
     })?;
     let risks = |(known, paths): (&Known, BTreeMap<Cause, Vec<String>>)| {
         let risk = |(cause, paths): (Cause, Vec<String>)| {
-            let kind = if cause == Cause::Lost { RiskKind::Lost } else { RiskKind::OneCopy };
+            let kind = match cause {
+                Cause::Lost => RiskKind::Lost,
+                Cause::Unanswered => RiskKind::Unavailable,
+                Cause::OnlyInDirectories => RiskKind::DirectoryOnly,
+                Cause::OnlyInPin | Cause::OnlyHere | Cause::OnlyElsewhere => RiskKind::OneCopy,
+            };
             Some((cause, Risk::of(kind, &known.label(), paths, hint(cause, known, exposure))?))
         };
         Risks(paths.into_iter().filter_map(risk).collect())
@@ -134,11 +141,15 @@ impl Subject {
     fn has(&self, version: &Version, storage: Storage, has_looked: &mut bool) -> bool {
         let Some(entry) = &self.entry else { return false };
         match storage {
-            Storage::Redundant | Storage::Here => false,
-            Storage::OneHost | Storage::OnePod if self.is_written => {
+            Storage::Redundant | Storage::Here | Storage::OtherDirectory => false,
+            Storage::OneHost | Storage::OnePod | Storage::OwnDirectory if self.is_written => {
                 selects(&entry.only, &version.path)
             }
-            Storage::OneHost | Storage::OnePod | Storage::Unknown | Storage::Lost => {
+            Storage::OneHost
+            | Storage::OnePod
+            | Storage::OwnDirectory
+            | Storage::Unknown
+            | Storage::Lost => {
                 *has_looked = true;
                 is_on_disk(entry, version)
             }
@@ -156,11 +167,18 @@ const fn cause(storage: Storage, others: OtherCopies) -> Option<Cause> {
         Storage::OneHost | Storage::OnePod if is_in_directory => None,
         Storage::OneHost if is_from_other_pod => None,
         Storage::OneHost | Storage::OnePod => Some(Cause::OnlyElsewhere),
-        Storage::Unknown | Storage::Lost if is_in_directory && is_in_pin => None,
+        Storage::OtherDirectory if is_in_pin => None,
+        Storage::OtherDirectory => Some(Cause::OnlyInDirectories),
+        Storage::OwnDirectory | Storage::Unknown | Storage::Lost
+            if is_in_directory && is_in_pin =>
+        {
+            None
+        }
+        Storage::OwnDirectory if is_in_directory => Some(Cause::OnlyInDirectories),
         Storage::Unknown | Storage::Lost if is_in_directory => Some(Cause::OnlyHere),
         Storage::Unknown => Some(Cause::Unanswered),
-        Storage::Lost if is_in_pin => Some(Cause::OnlyInPin),
-        Storage::Lost => Some(Cause::Lost),
+        Storage::OwnDirectory | Storage::Lost if is_in_pin => Some(Cause::OnlyInPin),
+        Storage::OwnDirectory | Storage::Lost => Some(Cause::Lost),
     }
 }
 
@@ -168,13 +186,16 @@ fn hint(cause: Cause, known: &Known, exposure: &Exposure<'_>) -> String {
     match cause {
         Cause::Lost => {
             let abandon = format!("rhizome folder abandon {}", known.argument());
-            format!("{}; to give them up: {abandon}", recovery("backup", known))
+            format!("{}; to give them up: {abandon}", recovery(known))
         }
         Cause::Unanswered if exposure.silent().is_empty() => {
             "keep the device that saved them online".to_owned()
         }
         Cause::Unanswered => format!("bring {} online", exposure.silent().join(", ")),
-        Cause::OnlyInPin => recovery("pin", known) + "; see rhizome pin list",
+        Cause::OnlyInDirectories => "no pod has room for a copy, so overwriting them cannot be \
+            undone; to keep one on another disk: rhizome pin add NAME ADDRESS"
+            .to_owned(),
+        Cause::OnlyInPin => "only a pin has them; connect it, and run: rhizome pin sync".to_owned(),
         Cause::OnlyHere if exposure.is_alone() => "rhizome peer add INVITATION".to_owned(),
         Cause::OnlyHere => {
             let space = known.space_id().map(|id| format!(" --space {id}")).unwrap_or_default();
@@ -190,15 +211,15 @@ fn hint(cause: Cause, known: &Known, exposure: &Exposure<'_>) -> String {
     }
 }
 
-/// How to get files back from a `source`, which is the command `backup` or `pin`.
-fn recovery(source: &str, known: &Known) -> String {
+/// How to get files back from a backup file.
+fn recovery(known: &Known) -> String {
     let directory = match &known.entry {
         Some(entry) => entry.dir.display().to_string(),
         None => format!("DIR, and run: rhizome folder add DIR --name {}", known.argument()),
     };
     format!(
-        "to recover them from a {source}: rhizome --dir NEW config set lan false, then rhizome \
-         --dir NEW {source} restore SOURCE --offline, then rhizome --dir NEW export OUT, then copy \
+        "to recover them from a backup: rhizome --dir NEW config set lan false, then rhizome \
+         --dir NEW backup restore FILE --offline, then rhizome --dir NEW export OUT, then copy \
          them from OUT to {directory}"
     )
 }
@@ -233,6 +254,9 @@ mod tests {
         assert_eq!(causes(Storage::OneHost), [elsewhere, None, None, None]);
         assert_eq!(causes(Storage::OnePod), [elsewhere, None, None, elsewhere]);
         assert_eq!(causes(Storage::Unknown), [unanswered, here, unanswered, unanswered]);
+        let (listed, pinned) = (Some(Cause::OnlyInDirectories), Some(Cause::OnlyInPin));
+        assert_eq!(causes(Storage::OwnDirectory), [lost, listed, pinned, lost]);
+        assert_eq!(causes(Storage::OtherDirectory), [listed, listed, None, listed]);
         assert_eq!(causes(Storage::Lost), [lost, here, Some(Cause::OnlyInPin), lost]);
     }
 }

@@ -1,23 +1,26 @@
-//! Reads file contents from the pod's block store, and tracks the blocks that have not arrived.
+//! Tells which files can be read, and has the others downloaded or streamed.
 //!
 //! Blocks are read without the actor, so a large download does not delay other writes.
 
 use super::downloads::Downloads;
+use super::reader::Reader;
+use super::streams::Streams;
 use rhizome_api::ApiError;
-use rhizome_block::tree::{TreeError, TreeRef, WINDOW, Walk, node_links};
+use rhizome_block::tree::{TreeError, WINDOW, node_links};
 use rhizome_block::{BLOCK_BYTES_MAX, Cid, Link};
 use rhizome_files::BlobRef;
 use rhizome_home::blocking::lock;
 use rhizome_log::Overlay;
 use rhizome_node::file_cache::{Holders, Placement, fetch_blocks, trim_if_due};
 use rhizome_node::{Identity, api_error};
-use rhizome_replica::{Access, ReplicaError, WANT_MAX, block_location, has_block, read_block};
-use rhizome_seal::{OpenBlockError, decrypt_block, open_block};
+use rhizome_replica::{Access, ReplicaError, WANT_MAX, has_block, read_block};
+use rhizome_seal::open_block;
 use std::collections::BTreeMap;
-use std::io::{self, Cursor, Read};
+use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::runtime;
+use tokio::sync::Notify;
 
 /// Peers offer every pin set by themselves. After this long without a block, missing ones are also
 /// requested singly, because one damaged block withdraws its whole set.
@@ -43,23 +46,18 @@ struct Awaited {
     /// Whether a file left `files` that the engine has not asked about since.
     has_news: bool,
     downloads: Downloads,
+    streams: Streams,
     /// The blocks that were left to peers, once this round has needed them.
     remote: Option<Placement>,
 }
 
-/// Streams one file, holding one chunk in memory.
-pub(crate) struct Reader<'a> {
-    contents: &'a Contents,
-    walk: Walk,
-    chunk: Cursor<Vec<u8>>,
-}
-
 impl Contents {
-    pub fn new(replica: Arc<Identity>, runtime: runtime::Handle) -> Self {
-        let (files, since) = (BTreeMap::new(), Instant::now());
+    /// `wake` is notified when a file can be streamed.
+    pub fn new(replica: Arc<Identity>, runtime: runtime::Handle, wake: Arc<Notify>) -> Self {
+        let (files, since, streams) = (BTreeMap::new(), Instant::now(), Streams::new(wake));
         let (downloads, remote) = Default::default();
         let awaited =
-            Awaited { files, since, stall: STALL_MIN, has_news: false, downloads, remote };
+            Awaited { files, since, stall: STALL_MIN, has_news: false, downloads, streams, remote };
         Self { replica, runtime, awaited: Arc::new(Mutex::new(awaited)) }
     }
 
@@ -73,6 +71,8 @@ impl Contents {
     pub fn end_round(&self) {
         let mut awaited = lock(&self.awaited);
         awaited.remote = None;
+        let began = awaited.downloads.round_start();
+        awaited.streams.end_round(&self.replica, &self.runtime, began);
         self.want(awaited.downloads.end_round(&self.replica));
     }
 
@@ -87,6 +87,16 @@ impl Contents {
 
     /// Whether a file is stored here, or was left to a peer that has acknowledged it.
     pub fn is_kept(&self, blob: &BlobRef) -> Result<bool, ApiError> {
+        self.is_stored_or(blob, |holders| holders != Holders::Nobody)
+    }
+
+    /// Whether a file is stored here, or a known set lists it. If no device has that set, the
+    /// folder's recovery rebuilds it from the directory.
+    pub fn is_in_a_set(&self, blob: &BlobRef) -> Result<bool, ApiError> {
+        self.is_stored_or(blob, |_| true)
+    }
+
+    fn is_stored_or(&self, blob: &BlobRef, accepts: fn(Holders) -> bool) -> Result<bool, ApiError> {
         let mut missing = Vec::new();
         let found = self.find_missing(Link { cid: blob.link, key: blob.key }, blob, &mut missing);
         found.map_err(|error| api_error::replica(&error))?;
@@ -98,7 +108,7 @@ impl Contents {
             Some(remote) => remote,
             unread => unread.insert(self.runtime.block_on(Placement::of_remote(&self.replica))?),
         };
-        Ok(remote.holders(&blob.link).is_some_and(|holders| holders != Holders::Nobody))
+        Ok(remote.holders(&blob.link).is_some_and(accepts))
     }
 
     fn has_blocks(&self, blob: &BlobRef) -> Result<bool, ReplicaError> {
@@ -115,6 +125,18 @@ impl Contents {
             }
             awaited.downloads.note_complete(&self.replica, blob);
             return Ok(true);
+        }
+        let Awaited { downloads, streams, files, .. } = &mut *awaited;
+        let is_download = downloads.contains(blob)
+            || !downloads.is_on_demand()
+            || !streams.contains(blob) && downloads.has_room_for(blob);
+        // A stream also reaches the pins.
+        if (!is_download || downloads.is_unanswered(blob)) && streams.poll(blob, missing[0]) {
+            files.remove(&blob.link);
+            return Ok(true);
+        }
+        if !is_download {
+            return Ok(false);
         }
         awaited.downloads.note_missing(&self.replica, blob, &missing);
         awaited.files.insert(blob.link, missing);
@@ -133,7 +155,8 @@ impl Contents {
 
     /// Whether [`Self::poll`] has found an arrival since the last call.
     pub fn take_arrivals(&self) -> bool {
-        std::mem::take(&mut lock(&self.awaited).has_news)
+        let mut awaited = lock(&self.awaited);
+        std::mem::take(&mut awaited.has_news) | awaited.streams.take_news()
     }
 
     /// Whether an awaited file may be complete now. It then stops being awaited.
@@ -156,9 +179,8 @@ impl Contents {
     }
 
     pub fn read(&self, blob: &BlobRef) -> Result<Reader<'_>, TreeError> {
-        let link = Link { cid: blob.link, key: blob.key };
-        let walk = Walk::new(TreeRef { link, bytes: blob.bytes, depth: blob.depth }, u64::MAX)?;
-        Ok(Reader { contents: self, walk, chunk: Cursor::default() })
+        let first = lock(&self.awaited).streams.begin_read(blob);
+        Reader::new(&self.replica, &self.runtime, blob, first)
     }
 
     /// Lists up to [`WINDOW`] missing blocks. A malformed tree counts as complete, so that reading
@@ -214,15 +236,6 @@ impl Contents {
         self.with_access(|access| has_block(access, cid))
     }
 
-    /// Skips hashing a block that was verified when it was stored. Its tag detects corruption, and
-    /// the engine checks the file's hash. After `None`, [`Self::block`] finds the cause.
-    fn decrypt_packed(&self, link: &Link) -> Option<Vec<u8>> {
-        let handle = &self.replica.handle;
-        let location = block_location(handle.index(), &link.cid).ok()??;
-        let encrypted = handle.store().packs().read_unverified(location, &link.cid)?;
-        decrypt_block(&link.key, encrypted, BLOCK_BYTES_MAX).ok()
-    }
-
     fn block(&self, cid: &Cid) -> io::Result<Vec<u8>> {
         if let Ok(Some(block)) = self.with_access(|access| read_block(access, cid)) {
             return Ok(block);
@@ -241,33 +254,5 @@ impl Contents {
 impl Awaited {
     fn note_arrival(&mut self) {
         (self.since, self.stall) = (Instant::now(), STALL_MIN);
-    }
-}
-
-impl Read for Reader<'_> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        loop {
-            let count = self.chunk.read(buffer)?;
-            if count > 0 || buffer.is_empty() || self.walk.is_done() {
-                return Ok(count);
-            }
-            if let Some(chunk) = self.walk.next_chunk() {
-                self.chunk = Cursor::new(chunk);
-                continue;
-            }
-            for cid in self.walk.wanted(1) {
-                let packed = self.walk.supply(&cid, &[], &mut |link, _| {
-                    Ok(self.contents.decrypt_packed(link).ok_or(OpenBlockError::Tag)?)
-                });
-                if packed.is_ok() {
-                    continue;
-                }
-                let supplied =
-                    self.walk.supply(&cid, &self.contents.block(&cid)?, &mut |link, sealed| {
-                        Ok(open_block(&link.cid, &link.key, sealed, BLOCK_BYTES_MAX)?)
-                    });
-                supplied.map_err(io::Error::other)?;
-            }
-        }
     }
 }

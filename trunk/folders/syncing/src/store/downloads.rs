@@ -6,7 +6,7 @@
 use rhizome_block::Cid;
 use rhizome_block::tree::CHUNK_BYTES;
 use rhizome_files::BlobRef;
-use rhizome_node::file_cache::Lease;
+use rhizome_node::file_cache::{Lease, Room};
 use rhizome_node::{AskError, Identity};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -39,6 +39,10 @@ pub(super) struct Downloads {
     /// When the current round began. `None` in a dry run, which has no rounds.
     round: Option<Instant>,
     is_on_demand: bool,
+    /// The pod's room when the round began.
+    room: Option<Room>,
+    /// The size of the files that are on their way or were not written yet.
+    reserved_bytes: u64,
     /// By the file's first block.
     files: BTreeMap<Cid, Download>,
     /// The bytes in flight, by [`Download::lane`].
@@ -53,6 +57,7 @@ struct Download {
     _lease: Lease,
     /// 0 for a file of one block, otherwise 1.
     lane: usize,
+    file_bytes: u64,
     asked_at: Instant,
     /// The last request.
     cids: Vec<Cid>,
@@ -71,9 +76,30 @@ impl Downloads {
         self.round.is_none()
     }
 
+    pub fn round_start(&self) -> Instant {
+        self.round.unwrap_or_else(Instant::now)
+    }
+
+    pub fn contains(&self, blob: &BlobRef) -> bool {
+        self.files.contains_key(&blob.link)
+    }
+
+    /// Whether the pod can store a file beside those that are on their way.
+    pub fn has_room_for(&self, blob: &BlobRef) -> bool {
+        let bytes = self.reserved_bytes.saturating_add(blob.bytes);
+        self.room.is_none_or(|room| room.fits(bytes, blob.depth == 0))
+    }
+
+    /// Whether no peer had the blocks of a file's last request.
+    pub fn is_unanswered(&self, blob: &BlobRef) -> bool {
+        self.files.get(&blob.link).is_some_and(|file| file.retry > RETRY_MIN)
+    }
+
     /// Frees the window of the requests that were answered or have timed out.
     pub async fn begin_round(&mut self, replica: &Identity) -> Result<(), AskError> {
-        self.round = Some(Instant::now());
+        (self.round, self.room) = (Some(Instant::now()), Some(Room::of(replica)));
+        self.reserved_bytes =
+            self.files.values().map(|it| it.file_bytes).fold(0, u64::saturating_add);
         let open = self.files.iter().filter(|(_, file)| file.bytes > 0);
         let mut open = BTreeMap::from_iter(open.map(|(root, file)| (*root, file.cids.clone())));
         let look = replica.handle.look(move |replica, _| {
@@ -99,9 +125,13 @@ impl Downloads {
         if !may_send && blob.bytes < RESUMED_BYTES_MIN && !self.files.contains_key(&blob.link) {
             return;
         }
+        if !self.contains(blob) {
+            self.reserved_bytes = self.reserved_bytes.saturating_add(blob.bytes);
+        }
         let file = self.files.entry(blob.link).or_insert_with(|| Download {
             _lease: replica.file_cache().lease_file(blob.link),
             lane,
+            file_bytes: blob.bytes,
             asked_at: now,
             cids: Vec::new(),
             sent_at: now,
@@ -130,7 +160,7 @@ impl Downloads {
 
     /// Returns the blocks to request.
     pub fn end_round(&mut self, replica: &Identity) -> Vec<Cid> {
-        let began = self.round.unwrap_or_else(Instant::now);
+        let began = self.round_start();
         self.files.retain(|_, file| began < file.asked_at + UNWANTED_AFTER);
         Lease::drop_after(std::mem::take(&mut self.complete), replica, LINGER);
         std::mem::take(&mut self.unsent)

@@ -1,15 +1,18 @@
 //! Stores lost contents again, as after the loss or rollback of a cloud peer.
 //!
 //! The blocks are rebuilt from the synced directory. No new version is written, which could race an
-//! edit or revive a deleted file.
+//! edit or revive a deleted file. A file that the pod has no room for is only listed.
 
-use rhizome_api::{ApiError, Problem};
+use rhizome_api::ApiError;
 use rhizome_block::tree::{WINDOW, node_links};
 use rhizome_block::{BLOCK_BYTES_MAX, Block, Cid, Link};
 use rhizome_files::{BlobRef, FolderId, Version, VersionId};
 use rhizome_handlers::files::{Stored, Versions};
 use rhizome_node::Identity;
-use rhizome_node::file_cache::{corrupt_on_peers, offer_repairs, rebuild_blocks};
+use rhizome_node::file_cache::{
+    Room, corrupt_on_peers, directory_only, list_directory_only, offer_repairs, rebuild_blocks,
+};
+use rhizome_node::identity::facts::Facts;
 use rhizome_node::identity::pins::kept_of;
 use rhizome_replica::PinSet;
 use rhizome_seal::open_block;
@@ -22,9 +25,6 @@ use tokio::sync::watch;
 const STEP_FILES_MAX: usize = 1024;
 const STEP_BYTES_MAX: u64 = 12 << 20;
 
-/// The space that recovery leaves free on the pod's disk.
-const RESERVE_BYTES: u64 = 64 << 20;
-
 /// The recovery of one folder. It blocks.
 pub(crate) struct Recovery {
     replica: Arc<Identity>,
@@ -34,7 +34,16 @@ pub(crate) struct Recovery {
     searched_at: u64,
     /// Whether that search found lost files.
     had_losses: bool,
-    pending: Vec<VersionId>,
+    /// The versions to recover, each with whether a directory-only set lists it already.
+    pending: Vec<(VersionId, bool)>,
+}
+
+/// The files of one block that a step has rebuilt.
+#[derive(Default)]
+struct SmallFiles {
+    stored: Vec<Block>,
+    /// The block sizes of those that do not fit.
+    listed: BTreeMap<Cid, u64>,
 }
 
 impl Recovery {
@@ -60,12 +69,17 @@ impl Recovery {
         let mut files = Vec::new();
         Versions::new(&*self.replica, self.folder).each(&mut |version| {
             let current = version.ok().filter(Version::is_current);
-            files.extend(current.and_then(|it| Some((it.id, it.content?.link))));
+            files.extend(current.and_then(|it| Some((it.id, it.content?.link, it.size))));
         })?;
-        let kept = kept_of(self.replica.handle.index(), files.iter().map(|(_, root)| *root))?;
+        let kept = kept_of(self.replica.handle.index(), files.iter().map(|it| it.1))?;
         let kept = &kept - &corrupt_on_peers(&self.replica)?;
-        self.pending = files.iter().filter(|it| !kept.contains(&it.1)).map(|it| it.0).collect();
-        self.had_losses = !self.pending.is_empty();
+        files.retain(|it| !kept.contains(&it.1));
+        self.had_losses = !files.is_empty();
+        let facts = runtime::Handle::current().block_on(Facts::of(&self.replica))?;
+        let listed = directory_only(&self.replica, &facts, &files.iter().map(|it| it.1).collect())?;
+        let room = Room::of(&self.replica);
+        files.retain(|(_, root, size)| !listed.contains_key(root) || fits(room, *size, *size));
+        self.pending = files.iter().map(|it| (it.0, listed.contains_key(&it.1))).collect();
         Ok(())
     }
 
@@ -75,24 +89,31 @@ impl Recovery {
             return Ok(false);
         }
         let (runtime, handle) = (runtime::Handle::current(), &self.replica.handle);
-        let (mut small, mut bytes) = (Vec::new(), 0);
+        let (mut small, mut bytes) = (SmallFiles::default(), 0);
         // After an error, the rest waits for the next search.
         let mut pending = std::mem::take(&mut self.pending);
-        while small.len() < STEP_FILES_MAX
+        while small.stored.len() + small.listed.len() < STEP_FILES_MAX
             && bytes < STEP_BYTES_MAX
             && !is_cancelled()
-            && let Some(id) = pending.pop()
+            && let Some((id, is_listed)) = pending.pop()
         {
             if let Stored::Version(version) = Versions::new(&*self.replica, self.folder).get(id)?
                 && let Some(content) = &version.content
-                && self.store(content, &mut small)?
+                && let stores = fits(Room::of(&self.replica), bytes + version.size, version.size)
+                && (stores || !is_listed)
+                && self.rebuild(content, stores, &mut small)?
             {
                 bytes += version.size;
             }
         }
-        if !small.is_empty() {
-            let cids = BTreeSet::from_iter(small.iter().map(|block: &Block| block.cid));
-            runtime.block_on(handle.pin(PinSet::small_files(Vec::from_iter(cids), small)))?;
+        let SmallFiles { stored, listed } = small;
+        if !stored.is_empty() {
+            let cids = BTreeSet::from_iter(stored.iter().map(|block| block.cid));
+            runtime.block_on(handle.pin(PinSet::small_files(Vec::from_iter(cids), stored)))?;
+        }
+        if !listed.is_empty() {
+            let set = sized(PinSet::small_files, &listed);
+            runtime.block_on(list_directory_only(&self.replica, set))?;
         }
         self.replica.file_cache().note_stored(bytes);
         self.pending = pending;
@@ -102,9 +123,14 @@ impl Recovery {
         Ok(!self.pending.is_empty())
     }
 
-    /// Pins a file of several blocks, or adds the only block of a small one to `small`. Returns
-    /// whether a directory had the file.
-    fn store(&self, content: &BlobRef, small: &mut Vec<Block>) -> Result<bool, ApiError> {
+    /// Pins or lists a file of several blocks, or adds a small one to `small`. Returns whether a
+    /// directory had the file.
+    fn rebuild(
+        &self,
+        content: &BlobRef,
+        stores: bool,
+        small: &mut SmallFiles,
+    ) -> Result<bool, ApiError> {
         let (runtime, replica) = (runtime::Handle::current(), &*self.replica);
         let _lease = replica.file_cache().lease_all();
         let mut level = vec![Link { cid: content.link, key: content.key }];
@@ -120,35 +146,42 @@ impl Recovery {
                         level.extend(below);
                     }
                 }
-                if sizes.is_empty() {
-                    self.check_space(content.bytes)?;
-                }
                 sizes.extend(found.iter().map(|(cid, bytes)| (*cid, bytes.len() as u64)));
                 let blocks = found.into_iter().map(|(cid, bytes)| Block { cid, bytes });
                 if content.depth == 0 {
-                    small.extend(blocks);
+                    match stores {
+                        true => small.stored.extend(blocks),
+                        false => small.listed.append(&mut sizes),
+                    }
                     return Ok(true);
                 }
-                runtime.block_on(replica.handle.keep(blocks.collect()))?;
+                if stores || depth > 0 {
+                    runtime.block_on(replica.handle.keep(blocks.collect()))?;
+                }
             }
         }
-        let mut set = PinSet::files(sizes.keys().copied().collect(), Vec::new());
-        set.state_bytes(sizes.values().sum());
-        runtime.block_on(replica.handle.pin(set))?;
-        Ok(true)
-    }
-
-    fn check_space(&self, bytes: u64) -> Result<(), ApiError> {
-        let free = fs4::available_space(self.replica.home.dir());
-        match free.is_ok_and(|free| free < bytes.saturating_add(RESERVE_BYTES)) {
-            true => Err(ApiError::new(Problem::DISK, "the pod's disk is full")),
-            false => Ok(()),
+        let set = sized(PinSet::files, &sizes);
+        match stores {
+            true => drop(runtime.block_on(replica.handle.pin(set))?),
+            false => runtime.block_on(list_directory_only(replica, set))?,
         }
+        Ok(true)
     }
 }
 
+/// Whether `bytes` more fit, of which the last file has `size`.
+fn fits(room: Room, bytes: u64, size: u64) -> bool {
+    room.fits(bytes, super::blocks_of(size) == 1)
+}
+
+fn sized(new_set: fn(Vec<Cid>, Vec<Block>) -> PinSet, sizes: &BTreeMap<Cid, u64>) -> PinSet {
+    let mut set = new_set(sizes.keys().copied().collect(), Vec::new());
+    set.state_bytes(sizes.values().sum());
+    set
+}
+
 /// The links of an encrypted tree node.
-fn children(link: &Link, node: &[u8]) -> Option<Vec<Link>> {
+pub(super) fn children(link: &Link, node: &[u8]) -> Option<Vec<Link>> {
     let plain = open_block(&link.cid, &link.key, node, BLOCK_BYTES_MAX).ok()?;
     node_links(link.cid, &plain).ok()
 }

@@ -1,16 +1,17 @@
 //! Finds the file in a synced directory from which a block can be rebuilt.
 //!
 //! It needs no peer and no stored block. A current version names its file and its first block, and
-//! the manifest of its set links the file's other blocks to that one.
+//! the manifest of its set links the file's other blocks to that one. An ended version is found as
+//! long as its file has not been replaced, or is among the displaced files.
 
 mod file;
 
 use crate::list::List;
-use file::{Layout, SourceFile};
+use file::{Cipher, Layout, SourceFile};
 use rhizome_api::ApiError;
 use rhizome_block::Cid;
 use rhizome_directory::Directory;
-use rhizome_files::{FolderId, Version, VersionId};
+use rhizome_files::{FolderId, VersionId};
 use rhizome_folder::Stamp;
 use rhizome_handlers::files::{Stored, Versions};
 use rhizome_home::blocking::lock;
@@ -21,6 +22,7 @@ use rhizome_node::{Identity, api_error};
 use rhizome_replica::{Manifest, held_file_sets, listed_file_sets};
 use rhizome_seal::EpochSecret;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
@@ -42,13 +44,17 @@ struct State {
     catalog: Catalog,
     /// By first block and stamp, oldest first. `None` if the file has other contents.
     layouts: VecDeque<((Cid, Stamp), Option<Layout>)>,
+    /// Files that are read together were mostly encrypted in the same way.
+    last_cipher: Option<Cipher>,
 }
 
 /// Where blocks come from. It may be outdated, which causes only misses.
 #[derive(Default)]
 struct Catalog {
-    /// The current versions, by their first block.
+    /// The versions, by their first block.
     versions: BTreeMap<Cid, Vec<(FolderId, VersionId)>>,
+    /// The names of the displaced files, by the version that each held.
+    displaced: BTreeMap<VersionId, OsString>,
     /// For each block of a large file, the first blocks of the files that contain it.
     roots: BTreeMap<Cid, Vec<Cid>>,
     fresh_until: Option<Instant>,
@@ -96,8 +102,10 @@ impl DirectoryBlocks {
 
 impl BlockSource for DirectoryBlocks {
     fn present(&self, replica: &Identity, cids: &[Cid]) -> BTreeSet<Cid> {
+        // A later save of the same size would pass for an ended version.
+        let is_current = |file: &mut SourceFile<'_>, _: &mut State| file.is_current().then_some(());
         let found =
-            self.look_up(replica, cids, |lookup, cid| lookup.find_in_files(cid, |_, _| Some(())));
+            self.look_up(replica, cids, |lookup, cid| lookup.find_in_files(cid, is_current));
         found.into_keys().collect()
     }
 
@@ -123,7 +131,7 @@ impl Lookup<'_> {
         })
     }
 
-    /// Tries each file that has the path and size of a current version with this first block.
+    /// Tries each file that may hold a version with this first block.
     fn find_in_files<T>(
         &mut self,
         root: Cid,
@@ -134,12 +142,9 @@ impl Lookup<'_> {
             let Ok(Stored::Version(version)) = Versions::new(replica, folder).get(id) else {
                 return None;
             };
-            // A later save of the same size would pass for this version.
-            if !version.is_current() {
-                return None;
-            }
+            let displaced = self.state.catalog.displaced.get(&id).cloned();
             let (_, directory) = self.directories.iter_mut().find(|it| it.0 == folder)?;
-            find(&mut SourceFile::open(replica, directory, &version)?, &mut *self.state)
+            find(&mut SourceFile::open(replica, directory, &version, displaced)?, &mut *self.state)
         })
     }
 
@@ -154,6 +159,8 @@ impl Lookup<'_> {
             tracing::debug!(%error, "cannot list the files of the synced directories");
             Catalog::default()
         });
+        let displaced = self.directories.iter_mut().flat_map(|it| it.1.displaced_names());
+        self.state.catalog.displaced = displaced.collect();
         self.state.catalog.fresh_until = Some(Instant::now() + started.elapsed() * PAUSE_FACTOR);
         true
     }
@@ -167,29 +174,27 @@ impl State {
         cid: Cid,
     ) -> Option<Vec<u8>> {
         if file.is_small() {
-            return file.only_block(secrets, cid);
+            return file.only_block((secrets, &mut self.last_cipher), cid);
         }
         let key = file.key();
         if self.layouts.iter().all(|it| it.0 != key) {
             if self.layouts.len() == LAYOUTS_MAX {
                 self.layouts.pop_front();
             }
-            // Files that are read together were mostly saved with the same secret.
-            let previous = self.layouts.iter().rev().find_map(|it| it.1.as_ref());
-            let layout = file.layout(secrets, previous);
+            let layout = file.layout(secrets, self.last_cipher.as_ref());
             self.layouts.push_back((key, layout));
         }
         let (_, layout) = self.layouts.iter().find(|it| it.0 == key)?;
-        file.block(layout.as_ref()?, cid)
+        file.block(layout.as_ref()?, (secrets, &mut self.last_cipher), cid)
     }
 }
 
 impl Catalog {
     fn read(replica: &Identity, folders: &[FolderId]) -> Result<Self, ApiError> {
-        let Self { mut versions, mut roots, fresh_until } = Self::default();
+        let Self { mut versions, mut roots, displaced, fresh_until } = Self::default();
         for &folder in folders {
             Versions::new(replica, folder).each(&mut |version| {
-                if let Some(version) = version.ok().filter(Version::is_current)
+                if let Ok(version) = version
                     && let Some(content) = &version.content
                 {
                     versions.entry(content.link).or_default().push((folder, version.id));
@@ -210,6 +215,6 @@ impl Catalog {
         listed_file_sets(index, &mut visit).map_err(|error| api_error::replica(&error))?;
         // A stored block may be corrupt.
         held_file_sets(index, &mut visit).map_err(|error| api_error::replica(&error))?;
-        Ok(Self { versions, roots, fresh_until })
+        Ok(Self { versions, displaced, roots, fresh_until })
     }
 }

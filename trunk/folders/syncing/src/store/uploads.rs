@@ -1,14 +1,19 @@
 //! Encrypts file contents into file sets. Files of one block share a set, so that they cost one
 //! signature, one group commit and one offer per thousand. A larger file has its own, so that
 //! expiry can tell its blocks from the manifest alone.
+//!
+//! A file that the pod has no room for is only listed: the directory is the source of its blocks.
 
 use super::{FILE_BYTES_MAX, blocks_of, store_error};
 use rhizome_api::{ApiError, format};
+use rhizome_block::{Block, Cid};
 use rhizome_files::BlobRef;
 use rhizome_folder::StoreError;
 use rhizome_node::Identity;
 use rhizome_node::documents::attachments::{Sealer, Sealing};
+use rhizome_node::file_cache::Room;
 use rhizome_replica::PinSet;
+use rhizome_store::has_room_for;
 use std::io::{ErrorKind, Read};
 use std::sync::Arc;
 use std::thread;
@@ -20,8 +25,8 @@ const SET_BLOCKS_MAX: u64 = 1024;
 /// A set ends at this many bytes, so that peers fetch it while the next one is encrypted.
 const SET_BYTES_MAX: u64 = 12 << 20;
 
-/// The space that files leave free on the pod's disk, for its documents and its index.
-const RESERVE_BYTES: u64 = 64 << 20;
+/// Listing a file needs this much on the pod's disk, for its tree nodes and its version.
+const LISTING_BYTES: u64 = 1 << 20;
 
 const BUFFER_BYTES: usize = 256 << 10;
 
@@ -34,7 +39,8 @@ pub(super) struct Uploads {
     runtime: runtime::Handle,
     /// While it exists, the pod collects no attachment.
     sealer: Option<Sealer>,
-    set: Option<OpenSet>,
+    /// The sets of small files, by [`Target`].
+    sets: [Option<OpenSet>; 2],
     /// The set of the last large file, which is stored while the next one is encrypted.
     previous: Option<OpenSet>,
     /// The failure of a set whose references the engine already has.
@@ -46,26 +52,67 @@ struct OpenSet {
     sealing: Sealing,
     blocks: u64,
     bytes: u64,
+    target: Target,
+}
+
+/// Where the chunks of a set go.
+#[derive(Clone, Copy, Eq, PartialEq)]
+enum Target {
+    Store,
+    /// They stay in the synced directory.
+    Directory,
 }
 
 impl Uploads {
     pub fn new(replica: Arc<Identity>, runtime: runtime::Handle) -> Self {
-        let (sealer, set, previous, failure, buffer) = Default::default();
-        Self { replica, runtime, sealer, set, previous, failure, buffer }
+        let (sealer, sets, previous, failure, buffer) = Default::default();
+        Self { replica, runtime, sealer, sets, previous, failure, buffer }
     }
 
     /// Adds a file of `size` bytes. A host's quota does not apply: a full host refuses the set, and
     /// the cache evicts only sets that a host has acknowledged.
     pub fn write(&mut self, size: u64, contents: &mut dyn Read) -> Result<BlobRef, StoreError> {
-        self.check_size(size)?;
+        let fits = Room::of(&self.replica).holds(self.unwritten_bytes().saturating_add(size));
+        self.add(Target::Store, fits, size, contents)
+    }
+
+    /// Whether the pod should store a second copy of a file of `size` bytes.
+    pub fn has_room_for(&self, size: u64) -> bool {
+        let bytes = self.unwritten_bytes().saturating_add(size);
+        Room::of(&self.replica).fits(bytes, blocks_of(size) == 1)
+    }
+
+    /// Adds a file that stays in the directory, without storing its chunks.
+    pub fn list(&mut self, size: u64, contents: &mut dyn Read) -> Result<BlobRef, StoreError> {
+        let fits = has_room_for(&self.replica.home.store_dir(), LISTING_BYTES).unwrap_or(true);
+        self.add(Target::Directory, fits, size, contents)
+    }
+
+    fn add(
+        &mut self,
+        target: Target,
+        fits: bool,
+        size: u64,
+        contents: &mut dyn Read,
+    ) -> Result<BlobRef, StoreError> {
+        if size > FILE_BYTES_MAX {
+            let limit = format::bytes(FILE_BYTES_MAX);
+            return Err(StoreError::Content(format!("the file is larger than {limit}")));
+        }
         match blocks_of(size) {
-            1 => self.write_small(size, contents),
-            _ => self.write_large(size, contents),
+            _ if !fits => Err(StoreError::Full),
+            1 => self.write_small(target, size, contents),
+            _ => self.write_large(target, size, contents),
         }
     }
 
-    fn write_large(&mut self, size: u64, contents: &mut dyn Read) -> Result<BlobRef, StoreError> {
-        let mut sealing = self.sealer()?.begin_as(PinSet::files);
+    fn write_large(
+        &mut self,
+        target: Target,
+        size: u64,
+        contents: &mut dyn Read,
+    ) -> Result<BlobRef, StoreError> {
+        let mut sealing = self.begin(target, PinSet::files)?;
         let written =
             self.pin_previous_during(|uploads| uploads.fill(&mut sealing, size, contents));
         if written.is_err() {
@@ -79,7 +126,7 @@ impl Uploads {
             return sealing.finish(MEDIA_TYPE, None).map_err(|error| store_error(&error));
         }
         let blob = sealing.end_file(MEDIA_TYPE, None);
-        self.previous = Some(OpenSet { sealing, blocks: blocks_of(size), bytes: size });
+        self.previous = Some(OpenSet { sealing, blocks: blocks_of(size), bytes: size, target });
         Ok(blob)
     }
 
@@ -95,13 +142,24 @@ impl Uploads {
         self.note_failure(pinned).and(worked)
     }
 
-    fn write_small(&mut self, size: u64, contents: &mut dyn Read) -> Result<BlobRef, StoreError> {
+    fn write_small(
+        &mut self,
+        target: Target,
+        size: u64,
+        contents: &mut dyn Read,
+    ) -> Result<BlobRef, StoreError> {
         let is_full =
             |set: &OpenSet| set.blocks == SET_BLOCKS_MAX || set.bytes + size > SET_BYTES_MAX;
-        if self.set.as_ref().is_some_and(is_full) {
-            self.pin()?;
+        if self.sets[target as usize].as_ref().is_some_and(is_full) {
+            self.pin(target)?;
         }
-        let mut set = self.set.take().map_or_else(|| self.begin(), Ok)?;
+        let mut set = match self.sets[target as usize].take() {
+            Some(set) => set,
+            None => {
+                let sealing = self.begin(target, PinSet::small_files)?;
+                OpenSet { sealing, blocks: 0, bytes: 0, target }
+            }
+        };
         let written = self.fill(&mut set.sealing, size, contents);
         if written.is_ok() {
             (set.blocks, set.bytes) = (set.blocks + 1, set.bytes + size);
@@ -113,39 +171,36 @@ impl Uploads {
             // No earlier file is in the set, so the others can still be committed.
             return set.sealing.pin().map_err(|error| store_error(&error)).and(blob);
         }
-        self.set = Some(set);
+        self.sets[target as usize] = Some(set);
         blob
     }
 
     /// Makes all files durable. The result protects them until their versions are written.
     pub fn finish(&mut self) -> Result<Option<Sealer>, StoreError> {
-        let pinned = self.pin_previous_during(Self::pin);
+        let pinned =
+            self.pin_previous_during(|it| it.pin(Target::Store).and(it.pin(Target::Directory)));
         let (sealer, failure) = (self.sealer.take(), self.failure.take());
         self.buffer = Vec::new();
         pinned.and(failure.map_or(Ok(sealer), Err))
     }
 
-    fn check_size(&self, size: u64) -> Result<(), StoreError> {
-        if size > FILE_BYTES_MAX {
-            let limit = format::bytes(FILE_BYTES_MAX);
-            return Err(StoreError::Content(format!("the file is larger than {limit}")));
-        }
-        let unwritten: u64 = self.set.iter().chain(&self.previous).map(|set| set.bytes).sum();
-        let free = fs4::available_space(self.replica.home.dir());
-        if free.is_ok_and(|free| free < unwritten + size + RESERVE_BYTES) {
-            return Err(StoreError::Full);
-        }
-        Ok(())
+    fn unwritten_bytes(&self) -> u64 {
+        let open = self.sets.iter().flatten().chain(&self.previous);
+        open.filter(|set| set.target == Target::Store).map(|set| set.bytes).sum()
     }
 
-    fn begin(&mut self) -> Result<OpenSet, StoreError> {
-        Ok(OpenSet { sealing: self.sealer()?.begin_as(PinSet::small_files), blocks: 0, bytes: 0 })
-    }
-
-    fn sealer(&mut self) -> Result<&Sealer, StoreError> {
+    fn begin(
+        &mut self,
+        target: Target,
+        new_set: fn(Vec<Cid>, Vec<Block>) -> PinSet,
+    ) -> Result<Sealing, StoreError> {
         // A new one for each set, so that a key rotation takes effect at once.
         let sealer = Sealer::new(Arc::clone(&self.replica), self.runtime.clone());
-        Ok(self.sealer.insert(sealer.map_err(|error| store_error(&error))?))
+        let sealer = self.sealer.insert(sealer.map_err(|error| store_error(&error))?);
+        Ok(match target {
+            Target::Store => sealer.begin_as(new_set),
+            Target::Directory => sealer.begin_directory_only(new_set),
+        })
     }
 
     fn fill(
@@ -175,8 +230,8 @@ impl Uploads {
         })
     }
 
-    fn pin(&mut self) -> Result<(), StoreError> {
-        let pinned = self.set.take().map_or(Ok(()), |set| set.sealing.pin());
+    fn pin(&mut self, target: Target) -> Result<(), StoreError> {
+        let pinned = self.sets[target as usize].take().map_or(Ok(()), |set| set.sealing.pin());
         self.note_failure(pinned)
     }
 

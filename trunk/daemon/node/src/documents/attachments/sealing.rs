@@ -1,6 +1,7 @@
 //! Bytes as a sealed tree of blocks that every device wants. All of this blocks its thread.
 
 use super::Leftovers;
+use crate::file_cache::list_directory_only;
 use crate::identity::Identity;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid, Link, tree};
@@ -73,6 +74,14 @@ impl Sealer {
         let (builder, shelf) = Default::default();
         Sealing { sealer: self.clone(), builder, shelf, new_set, file_start: 0 }
     }
+
+    /// Like [`Self::begin_as`], for files that stay in a synced directory. Their chunks are not
+    /// stored; see [`list_directory_only`].
+    pub fn begin_directory_only(&self, new_set: NewSet) -> Sealing {
+        let mut sealing = self.begin_as(new_set);
+        sealing.shelf.is_directory_only = true;
+        sealing
+    }
 }
 
 /// A pin set in the making. Several files may share it, and then share one group commit and one
@@ -88,6 +97,8 @@ pub struct Sealing {
 
 #[derive(Default)]
 struct Shelf {
+    /// Whether only tree nodes are stored, which locate the chunks in their file.
+    is_directory_only: bool,
     cids: Vec<Cid>,
     /// The last blocks of `cids`, which are not durable yet.
     blocks: Vec<Block>,
@@ -105,10 +116,12 @@ impl Shelf {
     fn seal(&mut self, sealer: &Sealer, plain: &[u8]) -> Link {
         let sealed = (sealer.seal)(&sealer.secret, plain);
         let link = sealed.link();
-        self.bytes += sealed.bytes.len();
         self.cids.push(sealed.cid);
         self.sizes.insert(sealed.cid, sealed.bytes.len() as u64);
-        self.blocks.push(Block { cid: sealed.cid, bytes: sealed.bytes });
+        if !self.is_directory_only || tree::node_links(sealed.cid, plain).is_ok() {
+            self.bytes += sealed.bytes.len();
+            self.blocks.push(Block { cid: sealed.cid, bytes: sealed.bytes });
+        }
         link
     }
 }
@@ -203,7 +216,7 @@ impl Sealing {
     ///
     /// Fails if a block or the manifest cannot be stored.
     pub fn pin(self) -> Result<(), ApiError> {
-        let Shelf { mut cids, blocks, sizes, failed, .. } = self.shelf;
+        let Shelf { mut cids, blocks, sizes, failed, is_directory_only, .. } = self.shelf;
         if let Some(failed) = failed {
             return Err(failed);
         }
@@ -212,6 +225,10 @@ impl Sealing {
             cids.dedup();
             let mut set = (self.new_set)(cids.clone(), blocks);
             set.state_bytes(cids.iter().filter_map(|cid| sizes.get(cid)).sum());
+            if is_directory_only {
+                let Sealer { identity, runtime, .. } = &self.sealer;
+                return runtime.block_on(list_directory_only(identity, set));
+            }
             let outcome = self.sealer.runtime.block_on(self.sealer.identity.handle.pin(set))?;
             if let (Some(leftovers), Outcome::Pinned { manifest }) =
                 (&self.sealer.leftovers, outcome)
