@@ -323,6 +323,7 @@ pub const TABLE: &[Row] = &[
             "root/block",
             "root/seal",
             "root/identity",
+            "root/replica",
             "root/bucket",
             "root/pin",
             "root/net",

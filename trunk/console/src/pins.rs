@@ -24,5 +24,6 @@ pub(crate) fn export(request: &Value) -> Result<Value, ApiError> {
     export["to"] = request["to"].clone();
     export["at_ms"] = request["at_ms"].clone();
     export["skip_pieces"] = true.into();
+    export["for_restore"] = true.into();
     Ok(export)
 }

@@ -20,5 +20,6 @@ mod old_copies;
 mod replicas;
 mod selection;
 mod shared;
+mod small_pods;
 mod unrelated;
 mod unsaved;

@@ -27,7 +27,7 @@ use tokio::task::block_in_place;
 /// Runs a command and returns its data, or its error with the exit code.
 pub fn attempt(node: &Node, line: &str) -> Result<Json, Json> {
     let words: Vec<_> = ["--json", "--yes"].into_iter().chain(line.split(' ')).collect();
-    let output = block_in_place(|| rhizome(&node.dir, &words).output().unwrap());
+    let output = block_in_place(|| node.command(&words).output().unwrap());
     let printed = String::from_utf8_lossy(&output.stdout);
     let last = serde_json::from_str::<Json>(printed.lines().last().unwrap_or_default());
     let mut last = last.unwrap_or_else(|_| panic!("{line}: {output:?}"));

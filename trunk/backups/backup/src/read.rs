@@ -54,6 +54,12 @@ impl ChainPosition {
     }
 }
 
+/// The block that stands for the blocks of a file set in a download that left them at the pin.
+#[must_use]
+pub fn left_marker(manifest: Cid) -> Block {
+    Block::raw([&b"rhizome/left-at-pin/v1"[..], &manifest.to_bytes()].concat())
+}
+
 /// A backup that is read.
 pub struct Backup {
     file: File,
@@ -166,8 +172,16 @@ impl Backup {
         Ok(is_complete && skipped == 0)
     }
 
-    /// Whether the file has a section for every block below a manifest.
+    /// Whether a download has left the blocks of this file set at its pin.
+    pub(crate) fn is_left_at_pin(&self, manifest: Cid) -> bool {
+        self.places.contains_key(&left_marker(manifest).cid)
+    }
+
+    /// Whether the file has a section for every block below a manifest, or needs none.
     fn has_set(&mut self, manifest: &Block) -> bool {
+        if self.is_left_at_pin(manifest.cid) {
+            return true;
+        }
         let listing = Manifest::of_row(&manifest.bytes)
             .and_then(|manifest| manifest.list_with(&mut |cid| self.bytes(cid)).ok());
         listing.is_some_and(|it| {

@@ -99,7 +99,7 @@ pub(crate) fn spaces<'a>(
 }
 
 /// Returns `None` if the backup is too damaged to restore.
-fn summarize(target: &dyn Target, root: Cid) -> Result<Option<Summary>, ApiError> {
+pub(crate) fn summarize(target: &dyn Target, root: Cid) -> Result<Option<Summary>, ApiError> {
     parse(target, |read| Summary::read(root, read))
 }
 

@@ -11,11 +11,13 @@ use rhizome_api::pin::{
     PinCar, PinEvent, PinExportAnswer, PinExportRequest, PinHistoryRequest, PinLocation,
 };
 use rhizome_api::{ApiError, Problem};
-use rhizome_backup::{Contents, write_error};
-use rhizome_block::{Cid, car};
+use rhizome_backup::{Contents, left_marker, write_error};
+use rhizome_block::{Cid, Codec, car};
 use rhizome_home::atomic_file::Draft;
-use rhizome_node::Caller;
+use rhizome_node::{Caller, Node};
 use rhizome_pin::PieceHasher;
+use rhizome_replica::Manifest;
+use std::collections::BTreeSet;
 use std::io::{ErrorKind, Write};
 use std::path::Path;
 use tokio::task::block_in_place;
@@ -44,7 +46,13 @@ pub fn export(
         let _lock = schedule::lock(caller.node()).await;
         let downloaded = async {
             let all = history::read(&location, &namespace).await?;
-            download(&location, &namespace, all, &request, Scope::Everything, &events).await
+            let scope = if request.for_restore { Scope::fitting(path) } else { Scope::Everything };
+            let answer =
+                download(&location, &namespace, all.clone(), &request, scope, &events).await?;
+            if answer.bytes_left > 0 {
+                keep_as_source(caller.node(), &location, &all, &answer)?;
+            }
+            Ok(answer)
         };
         downloaded.await.map_err(|it| redact(it, &location))
     })
@@ -56,6 +64,35 @@ pub(crate) enum Scope {
     Everything,
     /// No attachments, and so no contents of synced files.
     Documents,
+    /// Synced files only up to this many bytes. A restore lists the others.
+    FilesUpTo(u64),
+}
+
+impl Scope {
+    /// Files are stored twice during a restore, and perhaps a third time in their directory.
+    fn fitting(path: &Path) -> Self {
+        let free = fs4::available_space(path.parent().unwrap_or(path)).unwrap_or(u64::MAX);
+        Self::FilesUpTo(free.saturating_sub(RESERVE_BYTES) / 4)
+    }
+}
+
+/// The space that a restore leaves for the documents.
+const RESERVE_BYTES: u64 = 64 << 20;
+
+/// Has the restored identity read the files that were left at the target.
+fn keep_as_source(
+    node: &Node,
+    location: &PinLocation,
+    all: &[Candidate],
+    answer: &PinExportAnswer,
+) -> Result<(), ApiError> {
+    let chosen = all.iter().find(|it| it.backup.root == answer.backup.root);
+    let chosen = chosen.expect("the download is one of the candidates");
+    let head = chosen.head.clone()?;
+    let summary = choice::summarize(&*chosen.target, head.backup)?;
+    let identity = summary.ok_or_else(|| damaged(head.backup))?.genesis().identity_id();
+    let complete_ms = if head.left_out == 0 { head.created_ms } else { 0 };
+    schedule::add_restored(node, identity, location, complete_ms)
 }
 
 /// Downloads the backup among `all` that the request selects.
@@ -92,9 +129,16 @@ pub(crate) async fn download(
         }
         _ => error,
     };
-    let mut download = Download { request, scope, events, blocks: 0, bytes: 0, damaged: 0 };
+    let mut download =
+        Download { request, scope, events, blocks: 0, bytes: 0, damaged: 0, bytes_left: 0 };
     let files = download.all(&found).await.map_err(suggest_other)?;
-    Ok(PinExportAnswer { backup, others, files, blocks_damaged: download.damaged })
+    Ok(PinExportAnswer {
+        backup,
+        others,
+        files,
+        blocks_damaged: download.damaged,
+        bytes_left: download.bytes_left,
+    })
 }
 
 struct Download<'a> {
@@ -104,6 +148,7 @@ struct Download<'a> {
     blocks: u64,
     bytes: u64,
     damaged: u64,
+    bytes_left: u64,
 }
 
 impl Download<'_> {
@@ -124,6 +169,30 @@ impl Download<'_> {
             Ok(car)
         };
         block_in_place(|| drafts.into_iter().map(keep).collect())
+    }
+
+    /// Whether a block is the manifest of a file set that stays at the target. A set of which the
+    /// target lacks a block is downloaded, which reports the damage.
+    async fn leaves(
+        &mut self,
+        target: &dyn Target,
+        (cid, block): (Cid, &[u8]),
+        listed: &mut Option<BTreeSet<Cid>>,
+    ) -> Result<bool, ApiError> {
+        let Scope::FilesUpTo(room) = &mut self.scope else { return Ok(false) };
+        let set = (cid.codec() == Codec::DagCbor).then(|| Manifest::of_row(block)).flatten();
+        let Some(set) = set.filter(Manifest::is_file_set) else { return Ok(false) };
+        if let Some(rest) = room.checked_sub(set.estimated_bytes()) {
+            *room = rest;
+            return Ok(false);
+        }
+        if listed.is_none() {
+            *listed = target.list().await?;
+        }
+        let is_there =
+            listed.as_ref().is_none_or(|it| set.blocks.iter().all(|cid| it.contains(cid)));
+        self.bytes_left += if is_there { set.estimated_bytes() } else { 0 };
+        Ok(is_there)
     }
 
     /// The block order depends only on the DAG, so a backup always has the same piece CID.
@@ -149,6 +218,7 @@ impl Download<'_> {
             let contents = choice::parse(target, |read| Contents::read_intact(root, read))?;
             walk.skip(contents.map(|it| it.attachments).unwrap_or_default());
         }
+        let mut listed = None;
         while let Some(level) = walk.next_level() {
             let mut fetched = fetch_all(target, level);
             while let Some((cid, block)) = fetched.try_next().await? {
@@ -159,8 +229,13 @@ impl Download<'_> {
                     self.damaged += 1;
                     continue;
                 };
-                walk.add(&links(cid, &block)?)?;
                 let mut section = Vec::new();
+                if self.leaves(target, (cid, &block), &mut listed).await? {
+                    let marker = left_marker(cid);
+                    car::write_section(&mut section, &marker.cid, &marker.bytes);
+                } else {
+                    walk.add(&links(cid, &block)?)?;
+                }
                 car::write_section(&mut section, &cid, &block);
                 block_in_place(|| append(&section))?;
                 self.blocks += 1;

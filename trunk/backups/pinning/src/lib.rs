@@ -6,6 +6,7 @@
 //! - `schedule`: the stored pins, and when they run
 //! - `history`, `choice`: the backups at a target, and which one a restore takes
 //! - `methods`, `export`: the local API
+//! - `source`, `repair`: giving a running pod what only its pins have
 //! - `reader`: reading single files from a target, without a pod
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns HTTP clients, files and timers")]
 
@@ -16,8 +17,10 @@ mod head;
 mod history;
 mod methods;
 mod reader;
+mod repair;
 mod run;
 mod schedule;
+mod source;
 mod targets;
 mod upload;
 
@@ -30,6 +33,8 @@ type Events = tokio::sync::mpsc::Sender<rhizome_api::pin::PinEvent>;
 /// Registers the pin schedule and the `pin.*` methods.
 pub fn register(features: &mut Features, options: &PodOptions) {
     schedule::register(features, options);
+    features.add_state(source::OpenTargets::default());
+    features.add_state(repair::Unfound::default());
     rhizome_node::add_methods! { features;
         stream PinAdd => methods::add;
         bare PinList => methods::list;

@@ -32,7 +32,11 @@ type Response<'a> = BoxFuture<'a, Result<PinListAnswer, ApiError>>;
 pub fn add(caller: &Caller, request: PinAddRequest, events: Events) -> Response<'_> {
     Box::pin(async move {
         let (node, identity, name) = (caller.node(), caller.person()?, request.name.clone());
-        let entries = schedule::entries(node, &identity)?;
+        let mut entries = schedule::entries(node, &identity)?;
+        // A pin reads the backups of all devices, so it replaces the one that a restore left.
+        let address = request.location.address.clone();
+        let is_kept = |it: &mut Entry| it.restored_ms.is_none() || it.location.address != address;
+        entries.retain(|_, it| is_kept(it));
         let has_retention = request.keep.is_some() || entries.contains_key(&name);
         let mut entry = configure(entries, request)?;
         let folder = Path::new(&entry.location.address);
@@ -47,7 +51,10 @@ pub fn add(caller: &Caller, request: PinAddRequest, events: Events) -> Response<
             let own = backups.iter().filter(|backup| backup.device == device).count();
             entry.keep = u32::try_from(own).ok().filter(|keep| *keep > 1);
         }
-        schedule::change(node, &identity, |entries| entries.insert(name.clone(), entry))?;
+        schedule::change(node, &identity, |entries| {
+            entries.retain(|_, it| is_kept(it));
+            entries.insert(name.clone(), entry)
+        })?;
         run_selected(caller, Some(name), false, events).await
     })
 }
@@ -124,6 +131,7 @@ pub fn remove(caller: &Caller, request: PinRemoveRequest) -> Response<'_> {
             target.retain(&BTreeSet::new()).await.map_err(|it| redact(it, &entry.location))?;
         }
         schedule::remove(node, &identity, &request.name)?;
+        crate::source::close(node).await;
         list(caller).await
     })
 }

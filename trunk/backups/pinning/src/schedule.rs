@@ -1,12 +1,13 @@
 //! Stores each identity's pins with their results, and runs them when they are due.
 
 use crate::audit::Audit;
-use crate::{Events, run, targets};
+use crate::{Events, repair, run, source, targets};
 use futures_util::FutureExt;
 use rhizome_api::backup::BackupFailure;
 use rhizome_api::pin::{ISOLATED_FILE, PinLocation, PinRun, PinStatus};
 use rhizome_api::status::{Finding, StatusAnswer};
-use rhizome_api::{ApiError, Problem};
+use rhizome_api::{ApiError, Problem, word};
+use rhizome_block::Cid;
 use rhizome_home::clock;
 use rhizome_home::json_file::{Content, JsonFile};
 use rhizome_identity::IdentityId;
@@ -48,12 +49,17 @@ pub(crate) struct Entry {
     /// The blocks of earlier backups that the last run could not repair.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost_blocks: Vec<String>,
+    /// Set if the pin is only read, because a restore left files there. It has every version from
+    /// before this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored_ms: Option<u64>,
 }
 
 impl Entry {
     /// Uses absolute differences, so that a clock that once ran ahead does not suspend runs.
     fn is_due(&self, now_ms: u64) -> bool {
         match (&self.failure, &self.last) {
+            _ if self.restored_ms.is_some() => false,
             (Some(failure), _) if self.is_damaged => {
                 now_ms.abs_diff(failure.at_ms) >= AUDIT_PAUSE_MS
             }
@@ -64,6 +70,11 @@ impl Entry {
     }
 
     fn warning(&self, name: &str, now_ms: u64) -> Option<Finding> {
+        if self.restored_ms.is_some() {
+            let detail = format!("pin {name} has files that do not fit here, and is only read");
+            let action = format!("rhizome pin add NAME {}", word(&self.location.address));
+            return Some(Finding::warning("backup", detail, action));
+        }
         let overdue_ms = self.interval_ms.saturating_add(AUDIT_PAUSE_MS);
         let (detail, action) = match (&self.failure, &self.last) {
             (Some(failure), _) => (format!("failed: {}", failure.message), "fix the cause, then "),
@@ -113,12 +124,17 @@ struct Stored {
 }
 
 impl Stored {
-    fn change<T>(&mut self, identity: &Identity, change: impl FnOnce(&mut Entries) -> T) {
-        change(self.pins.entry(identity.id().to_string()).or_default());
+    fn change<T>(&mut self, identity: IdentityId, change: impl FnOnce(&mut Entries) -> T) {
+        change(self.pins.entry(identity.to_string()).or_default());
         self.pins.retain(|_, entries| !entries.is_empty());
-        // A release that reads only version 1 would delete the dated backups.
-        let is_dated = self.pins.values().flat_map(Entries::values).any(|it| it.keep.is_some());
-        self.version = if is_dated { Self::VERSION } else { Self::VERSION_MIN };
+        // An older release would delete the dated backups, or write to a pin that is only read.
+        let version = |it: &Entry| match (it.restored_ms, it.keep) {
+            (Some(_), _) => Self::VERSION,
+            (None, Some(_)) => 2,
+            (None, None) => Self::VERSION_MIN,
+        };
+        let versions = self.pins.values().flat_map(Entries::values).map(version);
+        self.version = versions.max().unwrap_or(Self::VERSION_MIN);
     }
 }
 
@@ -130,7 +146,7 @@ impl Default for Stored {
 
 impl Content for Stored {
     const FILE: &'static str = "pins.json";
-    const VERSION: u8 = 2;
+    const VERSION: u8 = 3;
     const VERSION_MIN: u8 = 1;
     const WAY_OUT: &'static str = "delete that file, then run rhizome stop and rhizome pin add";
 }
@@ -152,15 +168,17 @@ pub fn register(features: &mut Features, options: &PodOptions) {
 ///
 /// Fails if `pins.json` is unreadable.
 pub fn statuses(node: &Node, identity: &Identity) -> Result<Vec<PinStatus>, ApiError> {
-    let status = |(name, Entry { location, interval_ms, keep, last, failure, .. })| PinStatus {
-        name,
-        address: location.address,
-        interval_ms,
-        keep,
-        unsaved: node.state::<Scheduler>().file.is_unsaved(),
-        last,
-        failure,
-    };
+    let status =
+        |(name, Entry { location, interval_ms, keep, last, failure, restored_ms, .. })| PinStatus {
+            read_only: restored_ms.is_some(),
+            name,
+            address: location.address,
+            interval_ms,
+            keep,
+            unsaved: node.state::<Scheduler>().file.is_unsaved(),
+            last,
+            failure,
+        };
     Ok(entries(node, identity)?.into_iter().map(status).collect())
 }
 
@@ -179,6 +197,38 @@ pub(crate) fn entries(node: &Node, identity: &Identity) -> Result<Entries, ApiEr
     Ok(file.now().pins.get(&identity.id().to_string()).cloned().unwrap_or_default())
 }
 
+pub(crate) fn has_pins(node: &Node) -> bool {
+    !node.state::<Scheduler>().file.now().pins.is_empty()
+}
+
+/// Whether any pin is on a server.
+pub(crate) fn has_remote_pins(node: &Node) -> bool {
+    let stored = node.state::<Scheduler>().file.now();
+    let is_remote = |it: &Entry| !std::path::Path::new(&it.location.address).is_absolute();
+    stored.pins.values().flat_map(Entries::values).any(is_remote)
+}
+
+/// Lets an identity that is about to be restored read the files that stay at `location`.
+pub(crate) fn add_restored(
+    node: &Node,
+    identity: IdentityId,
+    location: &PinLocation,
+    restored_ms: u64,
+) -> Result<(), ApiError> {
+    let add = |entries: &mut Entries| {
+        entries.retain(|_, it| it.restored_ms.is_none() || it.location.address != location.address);
+        let names =
+            (1..).map(|n| if n == 1 { "restored".to_owned() } else { format!("restored-{n}") });
+        let name = names.into_iter().find(|name| !entries.contains_key(name)).unwrap_or_default();
+        if entries.values().all(|it| it.location.address != location.address) {
+            let (location, restored_ms) = (location.clone(), Some(restored_ms));
+            entries.insert(name, Entry { location, restored_ms, ..Entry::default() });
+        }
+    };
+    let file = &node.state::<Scheduler>().file;
+    block_in_place(|| file.change(|stored| stored.change(identity, add)))
+}
+
 pub(crate) fn entry(node: &Node, identity: &Identity, name: &str) -> Result<Entry, ApiError> {
     entries(node, identity)?.remove(name).ok_or_else(|| {
         ApiError::new(Problem::UNKNOWN_NAME, format!("no pin is named `{name}`"))
@@ -193,12 +243,12 @@ pub(crate) fn change<T>(
     change: impl FnOnce(&mut Entries) -> T,
 ) -> Result<(), ApiError> {
     let file = &node.state::<Scheduler>().file;
-    block_in_place(|| file.change_or_defer(|stored| stored.change(identity, change)))
+    block_in_place(|| file.change_or_defer(|stored| stored.change(identity.id(), change)))
 }
 
 pub(crate) fn remove(node: &Node, identity: &Identity, name: &str) -> Result<(), ApiError> {
     let file = &node.state::<Scheduler>().file;
-    block_in_place(|| file.change(|stored| stored.change(identity, |all| all.remove(name))))
+    block_in_place(|| file.change(|stored| stored.change(identity.id(), |all| all.remove(name))))
 }
 
 /// Excludes other runs. There is one lock for all pins, since two addresses can name one target.
@@ -217,6 +267,11 @@ pub(crate) async fn run_pin(
 ) -> Result<(), ApiError> {
     let mut changes = node.state::<Scheduler>().file.subscribe();
     let pin = entry(node, identity, name)?;
+    // Otherwise the new backup would omit what an earlier one has.
+    repair::repair_all(node, identity).boxed().await;
+    if pin.restored_ms.is_some() {
+        return Ok(());
+    }
     let lost = pin.lost_blocks.iter().filter_map(|cid| cid.parse().ok());
     let mut audit = Audit::new(is_full || pin.is_damaged, lost.collect());
     let reconfigured = async {
@@ -231,6 +286,7 @@ pub(crate) async fn run_pin(
             return Err(ApiError::new(Problem::ABORTED, format!("pin {name} was reconfigured")));
         }
     };
+    source::close(node).await;
     let result = result.map_err(|error| targets::redact(error, &pin.location));
     let record = |entry: &mut Entry| match &result {
         Ok((run, lost)) => {
@@ -277,12 +333,27 @@ async fn run_due(node: &Node, identity: &Arc<Identity>) {
 
 struct ScheduleHook;
 
+#[async_trait::async_trait]
 impl IdentityHook for ScheduleHook {
+    async fn backed_up_blocks(
+        &self,
+        node: &Node,
+        replica: &Identity,
+        cids: &[Cid],
+    ) -> BTreeMap<Cid, Vec<u8>> {
+        source::read(node, replica, cids).await
+    }
+
+    async fn repair_from_backups(&self, node: &Node, replica: &Arc<Identity>) {
+        repair::repair(node, replica).await;
+    }
+
     fn backed_up_ms(&self, node: &Node, identity: &Identity) -> Option<u64> {
         let pins = entries(node, identity).ok()?.into_values();
-        let runs =
-            pins.filter(|it| it.failure.is_none() && !it.is_damaged).filter_map(|it| it.last);
-        runs.filter(|run| run.left_out == 0).map(|run| run.at_ms).max()
+        let complete_ms = |it: Entry| {
+            it.restored_ms.or(it.last.filter(|run| run.left_out == 0).map(|run| run.at_ms))
+        };
+        pins.filter(|it| it.failure.is_none() && !it.is_damaged).filter_map(complete_ms).max()
     }
 
     fn status(&self, node: &Node, identity: &Identity, status: &mut StatusAnswer) {
@@ -319,11 +390,12 @@ impl IdentityHook for ScheduleHook {
         file.change(|stored| {
             stored.pins.remove(&from);
             let moved = stored.pins.entry(to.to_string()).or_default();
-            for (name, Entry { location, interval_ms, keep, .. }) in entries {
+            for (name, Entry { location, interval_ms, keep, restored_ms, .. }) in entries {
                 moved.entry(name).or_insert(Entry {
                     location,
                     interval_ms,
                     keep,
+                    restored_ms,
                     ..Entry::default()
                 });
             }
@@ -365,6 +437,13 @@ mod tests {
         let pin = &stored.pins["identity"]["offsite"];
         assert_eq!((fixture().keep, pin.keep, pin.lost_blocks.len()), (None, Some(30), 1));
         assert!(pin.warning("offsite", 10 * DAY_MS).unwrap().detail.contains("cannot repair 1"));
+    }
+
+    #[test]
+    fn version_3_adds_pins_that_are_only_read() {
+        let stored = Stored::read(include_bytes!("../fixtures/pins-v3.json")).unwrap();
+        let pin = &stored.pins["identity"]["restored"];
+        assert_eq!((pin.restored_ms, pin.is_due(DAY_MS)), (Some(7), false));
     }
 
     #[test]

@@ -328,9 +328,14 @@ async fn restore(args: PinRestoreArgs, context: &Context) -> Result<Exit, ApiErr
         skip_pieces: true,
         to: absolute(&file)?,
         incomplete: options.incomplete,
+        for_restore: !dry_run,
     };
     let download = call::<PinExport>(&request, context).await?;
     context.say(render::pin::downloaded(&download, &context.errors).trim_end());
+    if download.bytes_left > 0 {
+        let size = rhizome_api::format::bytes(download.bytes_left);
+        context.warn(&format!("keep the backup connected: {size} of files are read from it later"));
+    }
     let args = RestoreArgs { peer: None, file: Some(file.clone()), options };
     let restored = recovery::restore_with(words, args, context).await;
     let marker = context.dir.join(ISOLATED_FILE);

@@ -20,6 +20,9 @@ pub(crate) fn ran(pin: &PinStatus, look: &Look) -> String {
         let (cross, why) = (look.paint(Tone::Bad, "✘"), clean_line(&failure.message));
         return format!("{cross} Pin {name} failed and will be retried: {why}\n");
     }
+    if pin.read_only {
+        return format!("Pin {name} is only read. Lost files that it has were repaired.\n");
+    }
     let Some(run) = &pin.last else { return String::new() };
     let work = format!("uploaded {}, verified {}", bytes(run.bytes_uploaded), audited(run));
     let mut out = match run.left_out {
@@ -59,7 +62,11 @@ pub(crate) fn list(answer: &PinListAnswer, look: &Look) -> String {
     for pin in &answer.pins {
         let last = pin.last.as_ref().map(|run| (look.when(run.at_ms), audited(run)));
         let (updated, audit) = last.unwrap_or_default();
-        table.row(&[&pin.name, &pin.address, &span(pin.interval_ms), &updated, &audit, state(pin)]);
+        let (every, state) = match pin.read_only {
+            true => ("never".to_owned(), "read-only"),
+            false => (span(pin.interval_ms), state(pin)),
+        };
+        table.row(&[&pin.name, &pin.address, &every, &updated, &audit, state]);
     }
     table.text(look)
 }

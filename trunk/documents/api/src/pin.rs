@@ -169,6 +169,9 @@ pub struct PinStatus {
     /// Present if the last run failed.
     #[serde(default)]
     pub failure: Option<BackupFailure>,
+    /// Whether it is only read, because a restore left files there that did not fit.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub read_only: bool,
 }
 
 /// One update and audit of a target.
@@ -228,6 +231,10 @@ pub struct PinExportRequest {
     /// Whether to skip missing and corrupt blocks instead of failing.
     #[serde(default)]
     pub incomplete: bool,
+    /// The file is for a restore into this pod. Synced files that do not fit on its disk stay at
+    /// the target, which becomes a read-only pin of the identity.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub for_restore: bool,
 }
 
 /// A downloaded backup.
@@ -241,6 +248,9 @@ pub struct PinExportAnswer {
     pub files: Vec<PinCar>,
     /// Number of blocks skipped.
     pub blocks_damaged: u64,
+    /// The size of the synced files that `for_restore` left at the target.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub bytes_left: u64,
 }
 
 /// A backup at a target.

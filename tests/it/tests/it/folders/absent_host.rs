@@ -36,6 +36,7 @@ async fn evicted_files_are_backed_up_and_exported_without_filling_the_cache() {
     assert_eq!(Dir { root: world.dir().join("out/folders/docs") }.tree(), laptop.files.tree());
     assert_eq!(laptop.folder(&["cache"])["cached_bytes"], 0);
 
+    run(&laptop, "pin remove disk");
     // Only the host has the old text. That does not keep the rest of its set out of a backup.
     laptop.files.write("plan", "other");
     laptop.folder(&["wait"]);

@@ -324,7 +324,7 @@ fn shell(mut command: Command, dir: &Dir, script: &str) -> String {
 }
 
 /// Restarts a pod as an argument of `prefix`, such as `nsenter`. Its commands run the same way.
-async fn restart_under(device: &mut Device, prefix: &Command) {
+pub async fn restart_under(device: &mut Device, prefix: &Command) {
     let words = [prefix.get_program()].into_iter().chain(prefix.get_args());
     let line: Vec<_> = words.map(|word| format!("\"{}\"", word.display())).collect();
     let line = format!("exec {} \"{}\" \"$@\"", line.join(" "), crate::support::binary().display());

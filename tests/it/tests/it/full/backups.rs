@@ -49,7 +49,7 @@ async fn files_schedules_and_pins_need_no_space_on_the_pods_disk() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn evicted_files_are_omitted_while_the_disk_takes_documents_but_no_file_contents() {
+async fn evicted_files_are_backed_up_while_the_disk_takes_documents_but_no_file_contents() {
     let world = World::new();
     let Some((disk, laptop)) = on_small_disk(&world, 256).await else { return };
     let (laptop, mut cloud) = (Device::new(&world, laptop), world.host("cloud").await);
@@ -64,8 +64,7 @@ async fn evicted_files_are_omitted_while_the_disk_takes_documents_but_no_file_co
 
     // File contents stop at 24 MiB of free space, and other writes at 16 MiB.
     disk.fill(22 << 20);
-    let partial = laptop.attempt(&["backup", "create", &path(&world, "partial.car")]).unwrap_err();
-    assert_eq!(partial["exit"], 9, "{partial}");
-    disk.free();
-    laptop.attempt(&["backup", "create", &path(&world, "whole.car")]).unwrap();
+    let backup = laptop.attempt(&["backup", "create", &path(&world, "whole.car")]).unwrap();
+    assert_eq!(backup["left_out"], 0, "{backup}");
+    assert_eq!(laptop.folder(&["cache"])["cached_bytes"], 0);
 }

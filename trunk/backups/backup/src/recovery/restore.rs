@@ -167,13 +167,18 @@ async fn finish(
     let (identity, documents_missing) = partial::settle(node, identity).await?;
     let file = source.file().zip(found.of_backup.as_ref());
     let deleted = block_in_place(|| deletions::find(&identity, file))?;
+    let answer = restored(&identity, kit, found, events).await?;
+    let facts = Facts::of(&identity).await?;
+    let attachments_missing =
+        block_in_place(|| source.count_missing(&identity, &Totals::of(&identity, &facts)?))?;
     Ok(RestoreAnswer {
+        attachments_missing,
         holdings,
         deleted,
         documents_missing,
         records_missing: source.records_missing(),
         file_damaged: source.is_damaged(),
-        ..restored(&identity, kit, found, events).await?
+        ..answer
     })
 }
 

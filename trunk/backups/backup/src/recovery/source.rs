@@ -11,7 +11,10 @@ use rhizome_engine::Checkpoint;
 use rhizome_enroll::add_host::parse;
 use rhizome_identity::{ControlLog, ControlRecord, RecoveryKit};
 use rhizome_net::{ConnectError, FrameReceiver, FrameSender, Link};
+use rhizome_node::documents::totals::Totals;
+use rhizome_node::file_cache::{list_sets, read_blocks};
 use rhizome_node::identity::Identity;
+use rhizome_node::identity::pins::kept_of;
 use rhizome_node::peers::conversation::{RecoverMessage, hear_unless_silent, say};
 use rhizome_node::peers::dialer::Dial;
 use rhizome_node::peers::hosts;
@@ -37,6 +40,8 @@ pub(super) struct Source {
     file: Option<Backup>,
     /// The manifests of the file's attachments.
     attachments: Vec<Cid>,
+    /// The blocks of the file sets that stay at the pin from which the file was downloaded.
+    left_at_pin: BTreeSet<Cid>,
     /// Whether to skip unreadable blocks of a checkpoint, with their documents.
     pub skips_damage: bool,
 }
@@ -54,6 +59,7 @@ impl Source {
                 host: Some(conversation),
                 file: None,
                 attachments: Vec::new(),
+                left_at_pin: BTreeSet::new(),
                 skips_damage: false,
             },
             found,
@@ -102,7 +108,13 @@ impl Source {
 
     /// Reads the blocks of a backup whose records the caller has parsed.
     pub const fn of_file(file: Backup, attachments: Vec<Cid>) -> Self {
-        Self { host: None, file: Some(file), attachments, skips_damage: false }
+        Self {
+            host: None,
+            file: Some(file),
+            attachments,
+            left_at_pin: BTreeSet::new(),
+            skips_damage: false,
+        }
     }
 
     /// Asks the hosts that a backup names: one that still runs has what came after it. The one that
@@ -203,6 +215,9 @@ impl Source {
         target: Option<&Identity>,
     ) -> Result<BTreeSet<Cid>, ApiError> {
         let mut whole = BTreeSet::new();
+        if let Some(target) = target {
+            self.list_left_sets(target).await?;
+        }
         for cid in std::mem::take(&mut self.attachments) {
             // The blocks are stored before their manifest, which must find all of them.
             let _lease = target.map(|target| target.file_cache().lease_all());
@@ -217,6 +232,33 @@ impl Source {
             }
         }
         Ok(whole)
+    }
+
+    /// The number of attachments that `replica` lacks and cannot read from the pin. It blocks.
+    pub fn count_missing(&self, replica: &Identity, totals: &Totals) -> Result<u64, ApiError> {
+        let index = replica.handle.index();
+        let roots =
+            || totals.each_attachment().map(|it| it.0).filter(|it| self.left_at_pin.contains(it));
+        let left = roots().count() - kept_of(index, roots())?.len();
+        Ok(totals.missing(index)?.saturating_sub(left as u64))
+    }
+
+    /// Lists the file sets that stay at the pin, if this pod can read them from there.
+    async fn list_left_sets(&mut self, target: &Identity) -> Result<(), ApiError> {
+        let Some(file) = &mut self.file else { return Ok(()) };
+        let left = Vec::from_iter(self.attachments.extract_if(.., |cid| file.is_left_at_pin(*cid)));
+        let mut manifests = Vec::new();
+        for block in left.into_iter().filter_map(|cid| file.block(cid).ok().flatten()) {
+            self.left_at_pin
+                .extend(Manifest::of_row(&block.bytes).into_iter().flat_map(|it| it.blocks));
+            manifests.push(block);
+        }
+        let Some(sample) = self.left_at_pin.first().copied() else { return Ok(()) };
+        // The file may have been moved to a pod that does not know the pin.
+        if Box::pin(read_blocks(target, &[sample])).await? == [None] {
+            self.left_at_pin.clear();
+        }
+        list_sets(target, manifests).await
     }
 
     /// Reads what a file has twice in both places: damage there costs nothing yet.

@@ -100,6 +100,10 @@ impl SpaceBackup {
         Ok(())
     }
 
+    pub(super) const fn source(&self) -> &Source {
+        &self.source
+    }
+
     pub(super) fn report_damage(&self, report: &mut HoldingReport) {
         mark_absent(report, self.source.records_missing(), "backup record");
         if self.source.is_damaged() {

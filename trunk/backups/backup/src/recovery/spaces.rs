@@ -162,7 +162,11 @@ impl Restorer<'_> {
         }
         report.documents = totals.documents;
         mark_absent(report, missing, "document");
-        mark_absent(report, block_in_place(|| totals.missing(space.handle.index()))?, "attachment");
+        let lacking = block_in_place(|| match &file {
+            Some(file) => file.source().count_missing(&space, &totals),
+            None => totals.missing(space.handle.index()),
+        });
+        mark_absent(report, lacking?, "attachment");
         let flag = format!("--space {}", word(&report.name));
         if review::summary(&*space, &facts).await?.waiting > 0 {
             report.mark(report.state, "it has quarantined changes");

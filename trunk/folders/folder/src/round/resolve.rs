@@ -100,13 +100,19 @@ impl Round<'_> {
         if !(is_available(self.store, &pair.lower)? & is_available(self.store, &pair.higher)?) {
             return Err(Failure::Skip(Reason::ContentMissing));
         }
-        let versions = [&pair.lower, &pair.higher].into_iter().chain(&pair.bases);
-        let texts: Vec<_> = match versions.map(|version| self.read_all(version)).collect() {
-            Ok(texts) => texts,
-            // An ancestor may never arrive, and damaged contents never become readable.
-            Err(Failure::Skip(_)) if self.has_waited_too_long(pair) => return Ok(Contents::Both),
-            Err(failure) => return Err(failure),
-        };
+        let mut texts = Vec::new();
+        for version in [&pair.lower, &pair.higher].into_iter().chain(&pair.bases) {
+            match self.read_all(version) {
+                // Binary files need not wait for their ancestor.
+                Ok(bytes) if str::from_utf8(&bytes).is_err() => return Ok(Contents::Both),
+                Ok(text) => texts.push(text),
+                // An ancestor may never arrive, and damaged contents never become readable.
+                Err(Failure::Skip(_)) if self.has_waited_too_long(pair) => {
+                    return Ok(Contents::Both);
+                }
+                Err(failure) => return Err(failure),
+            }
+        }
         let merge = |base: &Vec<u8>| merge_text(pair.path(), base, &texts[0], &texts[1]);
         let mut results = texts[2..].iter().map(merge);
         let Some(merged) = results.next().flatten() else { return Ok(Contents::Both) };

@@ -37,6 +37,8 @@ pub(super) struct Streams {
     unsent: Vec<(Cid, Cid)>,
     requests: JoinSet<()>,
     used_bytes: u64,
+    /// Whether a file had to wait for the window.
+    is_crowded: bool,
 }
 
 #[derive(Default)]
@@ -65,7 +67,7 @@ impl Streams {
     /// `wake` is notified when a file becomes available.
     pub fn new(wake: Arc<Notify>) -> Self {
         let (shared, unsent, requests) = Default::default();
-        Self { shared, wake, unsent, requests, used_bytes: 0 }
+        Self { shared, wake, unsent, requests, used_bytes: 0, is_crowded: false }
     }
 
     pub fn contains(&self, blob: &BlobRef) -> bool {
@@ -98,6 +100,8 @@ impl Streams {
             let state = State::Requested;
             let file = Stream { state, bytes, asked_at: now, retry, was_read: false };
             shared.files.insert(blob.link, file);
+        } else {
+            self.is_crowded = true;
         }
         false
     }
@@ -118,8 +122,7 @@ impl Streams {
         shared.files.retain(|_, file| !file.was_read && began < file.asked_at + UNWANTED_AFTER);
         let open = shared.files.values().filter(|it| !matches!(it.state, State::Missing { .. }));
         self.used_bytes = open.map(|file| file.bytes).sum();
-        if has_read {
-            // Other files may have waited for the window.
+        if has_read && std::mem::take(&mut self.is_crowded) {
             shared.has_news = true;
             self.wake.notify_one();
         }
