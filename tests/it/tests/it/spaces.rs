@@ -19,7 +19,7 @@ mod search;
 mod status;
 mod stranded;
 
-use crate::support::{Node, PATIENCE, World, add_peer, rhizome, until};
+use crate::support::{Node, PATIENCE, World, add_peer, until};
 use rhizome_api::DeviceKind;
 use serde_json::Value as Json;
 use tokio::task::block_in_place;

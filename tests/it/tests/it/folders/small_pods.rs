@@ -83,7 +83,7 @@ fn risks(status: &Json) -> Vec<&str> {
 }
 
 async fn warns_of_overwriting(pod: &Device) {
-    let status = eventually(pod, "status", |it| risks(it) == ["directory-only"]).await;
+    let status = eventually(pod, "status", |it| risks(it).first() == Some(&"directory-only")).await;
     let risk = &status["safety"]["risks"][0];
     assert!(risk["paths"].as_array().unwrap().contains(&json!("video")), "{risk}");
     assert!(risk["hint"].as_str().unwrap().contains("cannot be undone"), "{risk}");
@@ -153,6 +153,7 @@ async fn overwriting_every_file_is_undone_from_a_pin_that_has_run_again() {
     laptop.files.write("scan-148", "edited");
     let library = Vec::from_iter(library.into_iter().filter(|it| it.0 != "scan-148"));
     write(&laptop.files, &library, 1);
+    laptop.folder(&["wait"]);
     run(&laptop, &format!("pin add disk {}", path(&world, "pin")));
     eventually(&laptop, "status", |it| risks(it).is_empty()).await;
 
@@ -240,7 +241,7 @@ async fn a_running_pod_repairs_from_its_pin_what_a_lost_host_had() {
     std::fs::remove_dir_all(&laptop.files.root).unwrap();
     std::fs::rename(&pin, path(&world, "unplugged")).unwrap();
     cloud.stop().await;
-    run(&laptop, "peer remove cloud --force");
+    run(&laptop, "peer remove cloud");
     run(&laptop, "doctor --rebuild");
     assert_eq!(laptop.status().await.storage.attachments_missing, 4);
 

@@ -125,9 +125,12 @@ impl<'a> SourceFile<'a> {
         let access = Access { index: &mut Overlay::new(handle.index()), blocks: handle.store() };
         let count = self.version.size.div_ceil(CHUNK_BYTES as u64);
         let mut level = vec![Link { cid: self.content.link, key: self.content.key }];
+        let mut nodes = BTreeMap::new();
         for _ in 0..self.content.depth {
             for link in std::mem::take(&mut level) {
-                level.extend(children(&link, &read_block(&access, &link.cid).ok()??)?);
+                let node = read_block(&access, &link.cid).ok()??;
+                level.extend(children(&link, &node)?);
+                nodes.insert(link.cid, node);
                 // A hostile tree can repeat one node.
                 if level.len() as u64 > count {
                     return None;
@@ -136,7 +139,7 @@ impl<'a> SourceFile<'a> {
         }
         let offsets = (0..).step_by(CHUNK_BYTES);
         let chunks = level.iter().map(|link| link.cid).zip(offsets).collect();
-        Some(Layout { chunks, nodes: BTreeMap::new() })
+        Some(Layout { chunks, nodes })
     }
 
     /// The layout that this cipher gives, if it is that of the version.
