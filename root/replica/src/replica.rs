@@ -104,6 +104,12 @@ impl Replica {
             Input::Command(ticket, crate::Command::Cache(change)) if HAS_CACHE => {
                 self.change_cache(io, ticket, *change)?;
             }
+            Input::Command(ticket, crate::Command::KeepEncrypted(blocks)) if HAS_CACHE => {
+                for block in blocks {
+                    crate::pins::store_block(batch, io.access, block)?;
+                }
+                batch.acknowledge(ticket, crate::Outcome::Unchanged, io.effects);
+            }
             Input::Command(ticket, command) => {
                 self.command(io, tick, ticket, command);
                 // The command's records may lead to a winning reform.

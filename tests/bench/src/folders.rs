@@ -189,13 +189,14 @@ struct Workload {
     saves: usize,
 }
 
-/// Small files, photos and single saves, with Syncthing if it is on the `PATH`.
+/// Small files, photos, a video and single saves, with Syncthing if it is on the `PATH`.
 pub async fn run(run: &Run) -> Outcome<()> {
-    let small = Workload { files: run.size(10_000, 200), bytes: 2_000, saves: 3 };
+    let small = Workload { files: run.size(5_000, 200), bytes: 2_000, saves: 3 };
     let photos = Workload { files: run.size(200, 5), bytes: 3 << 20, saves: 0 };
+    let video = Workload { files: 1, bytes: (run.size(1024, 20) << 20) as usize, saves: 0 };
     let columns = ["workload", "Rhizome", "Syncthing", "times as fast"];
     let mut table = Table::new("Folder sync, until durable on the second disk", &columns);
-    for workload in [small, photos] {
+    for workload in [small, photos, video] {
         let ours = transfer(run, Pair::rhizome(run).await?, workload).await?;
         let mut theirs = None;
         if Syncthing::is_installed() {

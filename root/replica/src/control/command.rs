@@ -81,6 +81,9 @@ pub enum Command {
     },
     /// Evict file sets, or change whether they are fetched on demand.
     Cache(Box<crate::CacheChange>),
+    /// Store blocks whose manifest comes later. This device has just encrypted them and computed
+    /// their CIDs, so they are not hashed again.
+    KeepEncrypted(Vec<rhizome_block::Block>),
     /// Say what the state is, at the next place at which everything held has taken effect.
     Seal,
     /// Sign a release. The engine has checked that nothing refers to its sets.

@@ -145,7 +145,7 @@ impl Replica {
                 .releases
                 .sign_release(&self.keys, &self.members, &mut self.batch, *release)
                 .map(|()| None)?,
-            Command::Discard(_) | Command::Cache(_) => None,
+            Command::Discard(_) | Command::Cache(_) | Command::KeepEncrypted(_) => None,
             Command::Seal => {
                 self.seals.want_seal();
                 None

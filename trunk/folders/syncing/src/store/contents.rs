@@ -178,9 +178,9 @@ impl Contents {
         awaited.has_news
     }
 
-    pub fn read(&self, blob: &BlobRef) -> Result<Reader<'_>, TreeError> {
+    pub fn read(&self, blob: &BlobRef) -> Result<Reader, TreeError> {
         let first = lock(&self.awaited).streams.begin_read(blob);
-        Reader::new(&self.replica, &self.runtime, blob, first)
+        Reader::new(Arc::clone(&self.replica), &self.runtime, blob, first)
     }
 
     /// Lists up to [`WINDOW`] missing blocks. A malformed tree counts as complete, so that reading

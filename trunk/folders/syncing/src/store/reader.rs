@@ -10,7 +10,7 @@ use rhizome_replica::block_location;
 use rhizome_seal::{OpenBlockError, decrypt_block};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Cursor, Read};
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 use tokio::runtime;
 use tokio::task::JoinSet;
 
@@ -23,12 +23,23 @@ const INDEXED_BYTES_MIN: u64 = 16 << 20;
 
 type Fetched = (Vec<Cid>, Result<Vec<Option<Vec<u8>>>, ApiError>);
 
-/// Streams one file, holding at most a window of its chunks in memory.
-pub(crate) struct Reader<'a> {
-    replica: &'a Arc<Identity>,
-    runtime: &'a runtime::Handle,
-    walk: Walk,
+/// A larger stored file is decrypted by a second thread, while the first hashes and writes it.
+const PIPELINED_BYTES_MIN: u64 = 2 << 20;
+
+/// The chunks that the second thread may be ahead.
+const QUEUED_CHUNKS: usize = 4;
+
+/// Reads one file, holding at most a window of its chunks in memory.
+pub(crate) struct Reader {
+    chunks: Box<dyn Iterator<Item = io::Result<Vec<u8>>>>,
     chunk: Cursor<Vec<u8>>,
+}
+
+/// The decrypted chunks of a file.
+struct Chunks {
+    replica: Arc<Identity>,
+    runtime: runtime::Handle,
+    walk: Walk,
     /// Set if the file's blocks are not stored.
     ahead: Option<ReadAhead>,
     stores_nodes: bool,
@@ -41,11 +52,11 @@ struct ReadAhead {
     requests: JoinSet<Fetched>,
 }
 
-impl<'a> Reader<'a> {
+impl Reader {
     /// A file with a `first` block is streamed.
     pub(super) fn new(
-        replica: &'a Arc<Identity>,
-        runtime: &'a runtime::Handle,
+        replica: Arc<Identity>,
+        runtime: &runtime::Handle,
         blob: &BlobRef,
         first: Option<(Cid, Vec<u8>)>,
     ) -> Result<Self, TreeError> {
@@ -57,9 +68,19 @@ impl<'a> Reader<'a> {
             requests: JoinSet::new(),
         });
         let stores_nodes = ahead.is_some() && blob.bytes >= INDEXED_BYTES_MIN;
-        Ok(Self { replica, runtime, walk, chunk: Cursor::default(), ahead, stores_nodes })
+        let is_pipelined = ahead.is_none() && blob.bytes >= PIPELINED_BYTES_MIN;
+        let mut chunks = Chunks { replica, runtime: runtime.clone(), walk, ahead, stores_nodes };
+        if !is_pipelined {
+            return Ok(Self { chunks: Box::new(chunks), chunk: Cursor::default() });
+        }
+        let (sender, queue) = mpsc::sync_channel(QUEUED_CHUNKS);
+        // It ends when the reader is dropped. If it ends early, the engine finds the file too short.
+        runtime.spawn_blocking(move || chunks.try_for_each(|chunk| sender.send(chunk).ok()));
+        Ok(Self { chunks: Box::new(queue.into_iter()), chunk: Cursor::default() })
     }
+}
 
+impl Chunks {
     /// Skips hashing a block that was verified when it was stored. Its tag detects corruption, and
     /// the engine checks the file's hash.
     fn supply_packed(&mut self, cid: &Cid) -> bool {
@@ -74,9 +95,11 @@ impl<'a> Reader<'a> {
 
     fn supply_fetched(&mut self, cid: Cid) -> io::Result<()> {
         let block = match &mut self.ahead {
-            Some(ahead) => ahead.take(self.replica, self.runtime, cid, self.walk.wanted(WINDOW))?,
+            Some(ahead) => {
+                ahead.take(&self.replica, &self.runtime, cid, self.walk.wanted(WINDOW))?
+            }
             None => {
-                let blocks = self.runtime.block_on(fetch_blocks(self.replica, &[cid]));
+                let blocks = self.runtime.block_on(fetch_blocks(&self.replica, &[cid]));
                 let damaged = || io::Error::other("a block is damaged or missing on this device");
                 blocks.map_err(io::Error::other)?.pop().flatten().ok_or_else(damaged)?
             }
@@ -140,22 +163,33 @@ impl ReadAhead {
     }
 }
 
-impl Read for Reader<'_> {
+impl Iterator for Chunks {
+    type Item = io::Result<Vec<u8>>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        loop {
+            if let Some(chunk) = self.walk.next_chunk() {
+                return Some(Ok(chunk));
+            }
+            let cid = self.walk.wanted(1).pop()?;
+            if (self.ahead.is_some() || !self.supply_packed(&cid))
+                && let Err(error) = self.supply_fetched(cid)
+            {
+                return Some(Err(error));
+            }
+        }
+    }
+}
+
+impl Read for Reader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         loop {
             let count = self.chunk.read(buffer)?;
-            if count > 0 || buffer.is_empty() || self.walk.is_done() {
+            if count > 0 || buffer.is_empty() {
                 return Ok(count);
             }
-            if let Some(chunk) = self.walk.next_chunk() {
-                self.chunk = Cursor::new(chunk);
-                continue;
-            }
-            for cid in self.walk.wanted(1) {
-                if self.ahead.is_some() || !self.supply_packed(&cid) {
-                    self.supply_fetched(cid)?;
-                }
-            }
+            let Some(chunk) = self.chunks.next() else { return Ok(0) };
+            self.chunk = Cursor::new(chunk?);
         }
     }
 }

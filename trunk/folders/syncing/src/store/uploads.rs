@@ -6,6 +6,7 @@
 
 use super::{FILE_BYTES_MAX, blocks_of, store_error};
 use rhizome_api::{ApiError, format};
+use rhizome_block::tree::CHUNK_BYTES;
 use rhizome_block::{Block, Cid};
 use rhizome_files::BlobRef;
 use rhizome_folder::StoreError;
@@ -15,7 +16,7 @@ use rhizome_node::file_cache::Room;
 use rhizome_replica::PinSet;
 use rhizome_store::has_room_for;
 use std::io::{ErrorKind, Read};
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 use std::thread;
 use tokio::runtime;
 
@@ -29,6 +30,12 @@ const SET_BYTES_MAX: u64 = 12 << 20;
 const LISTING_BYTES: u64 = 1 << 20;
 
 const BUFFER_BYTES: usize = 256 << 10;
+
+/// A larger file is read and hashed while a second thread encrypts it.
+const PIPELINED_BYTES_MIN: u64 = 2 << 20;
+
+/// The chunks that wait for that thread.
+const QUEUED_CHUNKS: usize = 4;
 
 /// The path, not the reference, determines a file's type.
 const MEDIA_TYPE: &str = "application/octet-stream";
@@ -209,6 +216,9 @@ impl Uploads {
         size: u64,
         contents: &mut dyn Read,
     ) -> Result<(), StoreError> {
+        if size >= PIPELINED_BYTES_MIN {
+            return fill_pipelined(sealing, size, contents);
+        }
         self.buffer.resize(BUFFER_BYTES, 0);
         let mut total = 0;
         // The limit holds even if the file grows while it is read.
@@ -224,10 +234,7 @@ impl Uploads {
                 Err(error) => return Err(StoreError::Content(error.to_string())),
             }
         }
-        Err(match sealing.has_failed() {
-            true => StoreError::Content("the pod cannot store the file".to_owned()),
-            false => StoreError::Content("the file changed while it was read".to_owned()),
-        })
+        Err(interruption(sealing))
     }
 
     fn pin(&mut self, target: Target) -> Result<(), StoreError> {
@@ -238,4 +245,39 @@ impl Uploads {
     fn note_failure(&mut self, pinned: Result<(), ApiError>) -> Result<(), StoreError> {
         pinned.map_err(|error| self.failure.insert(store_error(&error)).clone())
     }
+}
+
+fn fill_pipelined(
+    sealing: &mut Sealing,
+    size: u64,
+    contents: &mut dyn Read,
+) -> Result<(), StoreError> {
+    let (sender, chunks) = mpsc::sync_channel::<Vec<u8>>(QUEUED_CHUNKS);
+    // The limit holds even if the file grows while it is read.
+    let mut contents = contents.take(size + 1);
+    let read = thread::scope(|scope| {
+        let sealing = &mut *sealing;
+        scope.spawn(move || {
+            while let Some(chunk) = chunks.recv().ok().filter(|_| !sealing.has_failed()) {
+                sealing.push(&chunk);
+            }
+        });
+        let (sender, mut total) = (sender, 0);
+        loop {
+            let mut chunk = Vec::with_capacity(CHUNK_BYTES);
+            total += contents.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut chunk)? as u64;
+            if chunk.is_empty() || sender.send(chunk).is_err() {
+                return Ok::<_, std::io::Error>(total);
+            }
+        }
+    });
+    let total = read.map_err(|error| StoreError::Content(error.to_string()))?;
+    if total == size && !sealing.has_failed() { Ok(()) } else { Err(interruption(sealing)) }
+}
+
+fn interruption(sealing: &Sealing) -> StoreError {
+    StoreError::Content(match sealing.has_failed() {
+        true => "the pod cannot store the file".to_owned(),
+        false => "the file changed while it was read".to_owned(),
+    })
 }

@@ -3,13 +3,16 @@
 use super::Leftovers;
 use crate::file_cache::list_directory_only;
 use crate::identity::Identity;
+use crate::{AskError, api_error};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid, Link, tree};
+use rhizome_home::blocking::block_in_place;
 use rhizome_replica::{Command, Discard, Outcome, PinSet, block_location};
 use rhizome_schema::BlobRef;
 use rhizome_seal::{EpochSecret, SealBlock, seal_block};
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::mem::take;
+use std::sync::{Arc, mpsc};
 use tokio::runtime;
 
 /// Bytes of sealed blocks that are made durable at once, so that a video needs little memory.
@@ -106,6 +109,8 @@ struct Shelf {
     /// The size of each block, including those of discarded files.
     sizes: BTreeMap<Cid, u64>,
     failed: Option<ApiError>,
+    /// The result of storing the previous blocks, which goes on while the next are encrypted.
+    storing: Option<mpsc::Receiver<Result<Outcome, AskError>>>,
     /// The durable blocks that were not stored before.
     added: Vec<Cid>,
     /// Protect the durable blocks that an evictable set also lists.
@@ -126,6 +131,13 @@ impl Shelf {
     }
 }
 
+impl Drop for Shelf {
+    /// Whoever then deletes the leftovers of a failed import must find all blocks stored.
+    fn drop(&mut self) {
+        drop(self.storing.take().map(|storing| block_in_place(|| storing.recv())));
+    }
+}
+
 impl Sealing {
     /// Takes the next bytes. What goes wrong is told at the end.
     pub fn push(&mut self, piece: &[u8]) {
@@ -136,10 +148,20 @@ impl Sealing {
         }
     }
 
-    /// Makes what was sealed so far durable.
+    /// Waits until the previous blocks are durable.
+    fn await_stored(&mut self) {
+        let Some(storing) = self.shelf.storing.take() else { return };
+        let stored = storing.recv().map_err(|error| api_error::internal(&error));
+        if let Err(error) = stored.and_then(|stored| Ok(stored?)) {
+            self.shelf.failed = Some(error);
+        }
+    }
+
+    /// Starts to store what was sealed so far.
     fn keep(&mut self) {
+        self.await_stored();
         self.shelf.bytes = 0;
-        let blocks = std::mem::take(&mut self.shelf.blocks);
+        let blocks = take(&mut self.shelf.blocks);
         let mut cids = Vec::from_iter(blocks.iter().map(|block| block.cid));
         self.shelf.leases.push(self.sealer.identity.file_cache.lease(&cids));
         let index = self.sealer.identity.handle.index();
@@ -148,11 +170,14 @@ impl Sealing {
         if let Some(leftovers) = &self.sealer.leftovers {
             leftovers.add_blocks(cids.into_iter());
         }
-        if self.shelf.failed.is_none()
-            && let Err(error) =
-                self.sealer.runtime.block_on(self.sealer.identity.handle.keep(blocks))
-        {
-            self.shelf.failed = Some(error.into());
+        if self.shelf.failed.is_none() {
+            let (handle, (stored, storing)) =
+                (self.sealer.identity.handle.clone(), mpsc::channel());
+            let _runtime = self.sealer.runtime.enter();
+            self.sealer.identity.tasks().spawn(async move {
+                drop(stored.send(handle.command(Command::KeepEncrypted(blocks)).await));
+            });
+            self.shelf.storing = Some(storing);
         }
     }
 
@@ -170,7 +195,7 @@ impl Sealing {
     /// Ends the current file. The reference is valid once [`Self::pin`] has succeeded.
     pub fn end_file(&mut self, media_type: &str, name: Option<String>) -> BlobRef {
         let Self { builder, shelf, sealer, .. } = self;
-        let built = std::mem::take(builder).finish(&mut |plain| shelf.seal(sealer, plain));
+        let built = take(builder).finish(&mut |plain| shelf.seal(sealer, plain));
         self.file_start = self.shelf.cids.len();
         let media_type = match media_type.len() <= TEXT_BYTES_MAX {
             true => media_type.to_owned(),
@@ -189,8 +214,8 @@ impl Sealing {
     /// Deletes the blocks that were stored for a set that will not be pinned. After a failure they
     /// stay until the next prune.
     pub fn abandon(&mut self) {
-        let (handle, blocks) =
-            (&self.sealer.identity.handle, std::mem::take(&mut self.shelf.added));
+        self.await_stored();
+        let (handle, blocks) = (&self.sealer.identity.handle, take(&mut self.shelf.added));
         if blocks.is_empty() {
             return;
         }
@@ -215,9 +240,11 @@ impl Sealing {
     /// # Errors
     ///
     /// Fails if a block or the manifest cannot be stored.
-    pub fn pin(self) -> Result<(), ApiError> {
-        let Shelf { mut cids, blocks, sizes, failed, is_directory_only, .. } = self.shelf;
-        if let Some(failed) = failed {
+    pub fn pin(mut self) -> Result<(), ApiError> {
+        self.await_stored();
+        let (mut cids, blocks) = (take(&mut self.shelf.cids), take(&mut self.shelf.blocks));
+        let Shelf { ref sizes, is_directory_only, .. } = self.shelf;
+        if let Some(failed) = self.shelf.failed.clone() {
             return Err(failed);
         }
         if !cids.is_empty() {
@@ -260,6 +287,7 @@ mod tests {
                     sealing.end_file("", None);
                 }
                 sealing.keep();
+                sealing.await_stored();
                 sealing
             });
             second.abandon();
