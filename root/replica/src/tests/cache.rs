@@ -129,6 +129,28 @@ fn home_servers_hostless_pods_and_pods_with_an_older_peer_keep_everything() {
 }
 
 #[test]
+fn a_hostless_pod_without_room_evicts_nothing_and_declines_sets_until_they_fit() {
+    let mut world = World::new(Laptop);
+    let desk = world.link(POD, Desktop);
+    world.connect(POD, desk);
+    let room = |bytes| CachePolicy { room_bytes: Some(bytes), ..limit(0) };
+    save(&mut world, desk, &[0]);
+    assert_eq!(plan(&world, &room(-5_000)), None);
+    world.command(POD, Command::Cache(Box::new(CacheChange::without_room(Vec::new()))));
+    save(&mut world, desk, &[1]);
+    assert_eq!((trim(&mut world, &room(999)), world.pins(POD).len()), (vec![0], 2));
+    assert_eq!(trim(&mut world, &room(1 << 30)), [0, 1]);
+}
+
+#[test]
+fn a_pod_that_takes_too_much_of_its_disk_evicts_within_its_cache_size() {
+    let mut world = household(Laptop);
+    (0..4).for_each(|n| save(&mut world, POD, &[n]));
+    let policy = CachePolicy { room_bytes: Some(-1_500), ..limit(1 << 30) };
+    assert_eq!(trim(&mut world, &policy), [2, 3]);
+}
+
+#[test]
 fn a_selective_pod_lists_offers_and_asks_one_peer_for_a_block() {
     let mut world = household(Laptop);
     trim(&mut world, &CachePolicy { has_selection: true, ..limit(1 << 20) });

@@ -50,7 +50,17 @@ export async function copy(world, pod, kind) {
   await verify(world, 'local', { files: files.filter(({ area }) => idle.includes(area)), found });
   const claim = result.code === 0 ? 'complete' : 'partial';
   await verify(world, claim, { pod, files, found, output: result.output });
+  if (kind === 'pin' && result.code === 0) await extract(world, pod, path, files);
   return `exit ${result.code}, ${files.length} files compared`;
+}
+
+/** A complete pin also gives up its files without a restore. */
+async function extract(world, pod, pin, all) {
+  const [files, path] = [all.filter(({ area }) => isFolder(area)), await newPath('extracted')];
+  if (files.length === 0) return;
+  const { output } = await attempt(pod, 'pin extract', pin, '--to', path, ...world.words[pod.person]);
+  const found = new Set(world.oracle.markersOf(readDirectory(path)));
+  await verify(world, 'complete', { pod, files, found, output });
 }
 
 /** Searches the host's disk, and each person's computer and export, for other people's writes. */
