@@ -117,6 +117,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("files.md", "trunk/documents/files/fixtures/version-v1.cbor"),
     ("folder-list.md", "trunk/daemon/node/fixtures/file-cache-v1.json"),
     ("folder-list.md", "trunk/folders/syncing/fixtures/folders-v1.json"),
+    ("folder-list.md", "trunk/folders/syncing/fixtures/folders-v2.json"),
     ("folder-directory.md", "trunk/folders/directory/fixtures/id-v1.txt"),
     ("folder-directory.md", "trunk/folders/directory/fixtures/paths-v1.bin"),
     ("frame.md", "root/net/fixtures/frames-v1.bin"),

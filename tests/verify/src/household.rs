@@ -10,7 +10,7 @@ use std::path::Path;
 const FOLDER: &str = "trunk/cli/test/household";
 
 /// The scripts of the default run. Nightly runs have all.
-const SCRIPTS: [&str; 12] = [
+const SCRIPTS: [&str; 13] = [
     "corrupt-only-copy",
     "evicted-backup",
     "evicted-direct",
@@ -18,6 +18,7 @@ const SCRIPTS: [&str; 12] = [
     "hints",
     "leave-unsent",
     "losses",
+    "modes",
     "old-directory",
     "old-directory-expired",
     "reports",

@@ -15,6 +15,7 @@ mod full_host;
 pub mod harness;
 mod hazards;
 mod losses;
+mod modes;
 mod notes;
 mod old_copies;
 mod replicas;

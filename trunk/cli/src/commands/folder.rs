@@ -4,6 +4,7 @@ mod abandon;
 mod expire;
 mod history;
 mod locate;
+mod mode;
 pub(super) mod sources;
 pub(super) mod time;
 mod unrelated;
@@ -123,6 +124,7 @@ pub(crate) struct Named {
   rhizome folder add ~/Documents
   rhizome folder add ~/vault --notes
   rhizome folder add ~/Trip --space Trip
+  rhizome folder add /media/card/DCIM --name Photos --upload-only
   rhizome folder add ~/pics --name Photos --only 2026 --dry-run
 ")]
 pub(crate) struct AddArgs {
@@ -138,6 +140,8 @@ pub(crate) struct AddArgs {
     /// Sync only this path, relative to the folder; can be repeated.
     #[arg(long, value_name = "PATH")]
     only: Vec<String>,
+    #[command(flatten)]
+    mode: mode::ModeFlags,
     /// Show what the first sync would do, and change nothing.
     #[arg(long)]
     dry_run: bool,
@@ -254,6 +258,7 @@ async fn add(args: AddArgs, context: &Context) -> Result<(), ApiError> {
         name: args.name.or(typed),
         notes: args.notes,
         dry_run: args.dry_run,
+        mode: args.mode.chosen(),
     };
     let client = context.client().await?;
     if !is_named && !args.dry_run {

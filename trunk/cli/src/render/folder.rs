@@ -8,7 +8,7 @@ use crate::look::{Look, Tone};
 use crate::render::done;
 use crate::table::Table;
 use rhizome_api::folder::{
-    AddAnswer, ExpireAnswer, FolderStatus, ListAnswer, Phase, Preview, State,
+    AddAnswer, ExpireAnswer, FolderStatus, ListAnswer, Mode, Phase, Preview, State,
 };
 use rhizome_api::word;
 
@@ -78,6 +78,11 @@ fn uncounted_notes(folder: &FolderStatus, look: &Look) -> &'static str {
     if folder.notes && folder.dir.is_none() { look.cell(" + notes", "") } else { "" }
 }
 
+/// Names the mode of a one-way directory.
+fn mode_suffix(folder: &FolderStatus) -> String {
+    if folder.mode.is_two_way() { String::new() } else { format!(" ({})", folder.mode.name()) }
+}
+
 fn contents(folder: &FolderStatus) -> String {
     format!("{}, {}", counted(folder.files, "file", "files"), bytes(folder.bytes))
 }
@@ -94,7 +99,8 @@ pub(crate) fn list(answer: &ListAnswer, look: &Look) -> String {
     for folder in &answer.folders {
         let notes = if folder.notes && !look.plain { " (notes)" } else { "" };
         let size = if look.plain { folder.bytes.to_string() } else { bytes(folder.bytes) };
-        let (name, files) = (format!("{}{notes}", folder.name), look.count(folder.files));
+        let mode = if look.plain { String::new() } else { mode_suffix(folder) };
+        let (name, files) = (format!("{}{notes}{mode}", folder.name), look.count(folder.files));
         let files = files + uncounted_notes(folder, look);
         let dir = folder.dir.as_deref().unwrap_or_default();
         let space = folder.space_name.as_deref().unwrap_or_default();
@@ -127,6 +133,7 @@ fn details(folder: &FolderStatus, look: &Look) -> String {
     let mut facts = vec![state(folder, look).to_owned(), contents(folder)];
     facts.extend(folder.space_name.as_ref().map(|space| format!("space {space}")));
     facts.extend(folder.notes.then(|| "notes".to_owned()));
+    facts.extend((!folder.mode.is_two_way()).then(|| folder.mode.name().to_owned()));
     facts.extend(folder.scanned_ms.map(|then| format!("scanned {}", ago(look.now_ms, then))));
     let mut lines = vec![facts.join(" · ")];
     if let Some(progress) = folder.progress {
@@ -264,17 +271,22 @@ fn with_rest(mut lines: Vec<String>, total: u64) -> Vec<String> {
 /// The response to `folder add`.
 pub(crate) fn added(answer: &AddAnswer, look: &Look) -> String {
     let (name, dir) = (&answer.folder.name, answer.folder.dir.as_deref().unwrap_or_default());
-    let warning = disk_warning(&answer.folder, look);
+    let (warning, mode) = (disk_warning(&answer.folder, look), mode_suffix(&answer.folder));
     let Some(planned) = &answer.preview else {
         let verb = if answer.joined { "Joined" } else { "Created" };
-        return done(&format!("{verb} folder {name} in {dir}."), look) + &warning;
+        return done(&format!("{verb} folder {name} in {dir}{mode}."), look) + &warning;
     };
     let verb = if answer.joined { "join the existing" } else { "create the" };
-    let title = clean_line(&format!("This would {verb} folder {name}."));
-    format!("{title}\n{}{warning}Dry run: nothing was changed.\n", preview(planned))
+    let title = clean_line(&format!("This would {verb} folder {name}{mode}."));
+    let rows = preview(planned, answer.folder.mode);
+    format!("{title}\n{rows}{warning}Dry run: nothing was changed.\n")
 }
 
-fn preview(preview: &Preview) -> String {
+fn preview(preview: &Preview, mode: Mode) -> String {
+    let conflict = match mode.only_sends() {
+        true => "different here; the folder's file becomes a conflict copy",
+        false => "different here, kept as a conflict copy",
+    };
     let sized = |what: &str, size: u64| format!("{what} ({})", bytes(size));
     let rows = [
         (preview.upload, sized("to save from this disk", preview.upload_bytes)),
@@ -282,7 +294,8 @@ fn preview(preview: &Preview) -> String {
         (preview.equal, "already equal".to_owned()),
         (preview.stale, "outdated here, to be updated".to_owned()),
         (preview.deleted, "deleted elsewhere, kept until you confirm".to_owned()),
-        (preview.conflicts, "different here, kept as a conflict copy".to_owned()),
+        (preview.conflicts, conflict.to_owned()),
+        (preview.unsynced.unwrap_or(0), "different here, and left unsynced".to_owned()),
     ];
     let rows = rows.iter().filter(|(number, _)| *number > 0);
     rows.map(|(number, what)| format!("  {} {what}\n", counted(*number, "file", "files"))).collect()

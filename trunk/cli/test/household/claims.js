@@ -27,6 +27,10 @@ export const CLAIMS = {
   synced: { says: 'a write arrives when both computers report a sync', check: absent },
   left: { says: 'leaving a space sends its files first', check: diverged, isEventual: true },
   restored: { says: 'a restored file is on the disk', check: absent, isEventual: true },
+  passed: { says: 'a one-way directory syncs in its direction', check: absent, isEventual: true },
+  untouched: { says: 'a directory that only sends is never changed', check: changed },
+  kept: { says: 'upload-only and receive-only directories spread no deletion', check: absent },
+  confined: { says: 'a receive-only directory spreads no write', check: onEachArea('escaped') },
   newest: { says: 'no older text displaces a newer one', check: onEachArea('displaced') },
   deleted: { says: 'deleted and replaced text stays gone', check: onEachArea('returned') },
   complete: { says: 'a backup, pin or export that exits with 0 has everything', check: omitted },
@@ -100,6 +104,13 @@ const isSame = (one, other) => Boolean(one && other && one.equals(other));
 async function absent(world, { pod, area, markers }) {
   const missing = world.oracle.missing(area, await readArea(pod, area));
   return missing.filter((it) => markers.includes(it)).map((it) => world.oracle.describe(it));
+}
+
+/** `tree` is what the user left in the directory. */
+function changed(_, { pod, area, tree }) {
+  const now = readFolder(pod, area);
+  const paths = [...new Set([...tree.keys(), ...now.keys()])];
+  return prefixed(pod, area, paths.filter((path) => !isSame(tree.get(path), now.get(path))));
 }
 
 /** The pod that saved a file reports it. */

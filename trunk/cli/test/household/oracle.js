@@ -37,6 +37,8 @@ export class Oracle {
   #writes = new Map();
   /** The first name of each renamed file, by its later names. */
   #firstNames = new Map();
+  /** The markers that were written in a directory which is still receive-only. */
+  #confined = new Set();
 
   /** Records a write and returns its marker. `replaces` is the marker that the user overwrote. */
   write({ area, path = '', device, readers, replaces, isPhoto = false }) {
@@ -76,6 +78,16 @@ export class Oracle {
   /** The product has promised that these markers outlive their device. */
   secure(markers) {
     for (const marker of markers) this.#writes.get(marker).isSettled = true;
+  }
+
+  /** These markers must stay in the receive-only directory in which they were written. */
+  confine(markers) {
+    for (const marker of markers) this.#confined.add(marker);
+  }
+
+  /** That directory is two-way again. */
+  release() {
+    this.#confined.clear();
   }
 
   waive(markers) {
@@ -160,6 +172,12 @@ export class Oracle {
     const isBuried = (marker) => this.#writes.get(marker).state === 'buried';
     const paths = [...tree.keys()].filter((path) => !isConflictCopy(path));
     return paths.filter((path) => this.markersIn(tree.get(path)).some(isBuried));
+  }
+
+  /** The files of another directory that have a confined marker. */
+  escaped(tree) {
+    const isConfined = (marker) => this.#confined.has(marker);
+    return [...tree.keys()].filter((path) => this.markersIn(tree.get(path)).some(isConfined));
   }
 
   /** The markers in `bytes` that `person` must not be able to read. */

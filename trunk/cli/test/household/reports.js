@@ -13,7 +13,7 @@ const TIMEOUT = `--timeout ${BRIEF_WAIT_MS}ms`;
 
 export const sync = (pod) => attempt(pod, `sync ${TIMEOUT}`);
 
-const otherOf = ({ pods }, pod) => (pod === pods.laptop ? pods.desktop : pods.laptop);
+export const otherOf = ({ pods }, pod) => (pod === pods.laptop ? pods.desktop : pods.laptop);
 
 /** Kills a computer as soon as its write is confirmed. Ana's other one must still get it. */
 export async function confirm(world, { pod }) {

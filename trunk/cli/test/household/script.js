@@ -5,6 +5,7 @@ import assert from 'node:assert/strict';
 import { areasOf, isFolder } from './areas.js';
 import { MARKERS_PER_TEXT } from './edits.js';
 import { FAULTS } from './faults.js';
+import { PLAIN_FOLDERS } from './modes.js';
 import { Random } from './random.js';
 import { STEPS } from './steps.js';
 import { OWNERS } from './world.js';
@@ -20,6 +21,7 @@ const ARGUMENTS = {
   machine: (random) => ({ machine: random.pick([...COMPUTERS, 'host', 'host']) }),
   area: (random, { pod }) => ({ area: random.pick(areasOf(OWNERS[pod])) }),
   folder: (random, { pod }) => ({ area: random.pick(areasOf(OWNERS[pod]).filter(isFolder)) }),
+  plainFolder: (random) => ({ area: random.pick(PLAIN_FOLDERS) }),
   dir: (random) => ({ dir: random.pick(['keep', 'old']) }),
   place: (random) => ({ dir: random.pick(['keep', 'keep/inner', 'old', 'old/inner']) }),
   count: (random) => ({ count: 1 + random.below(3) }),

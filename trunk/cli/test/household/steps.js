@@ -13,6 +13,7 @@ import { copy } from './copies.js';
 import { attach, create, edit, rename, renameDirectory, takeOut } from './edits.js';
 import { heal, reconnect, scanAndConfirm } from './heal.js';
 import { followHints } from './hints.js';
+import { receiveOnly, sendOnly, uploadOnly } from './modes.js';
 import { confirm, evict, handOver, nameSingleCopies, sync } from './reports.js';
 import { draft, revert } from './versions.js';
 
@@ -36,6 +37,9 @@ export const STEPS = {
   confirm: { weight: 1, args: ['ana'], run: confirm },
   direct: { weight: 2, args: [], run: syncDirectly },
   select: { weight: 2, args: ['pod', 'folder', 'dir', 'force'], run: select },
+  sendOnly: { weight: 1, args: ['ana', 'plainFolder'], run: sendOnly },
+  receiveOnly: { weight: 1, args: ['ana', 'plainFolder'], run: receiveOnly },
+  uploadOnly: { weight: 1, args: ['ana', 'plainFolder'], run: uploadOnly },
   pause: { weight: 1, args: ['pod', 'folder'], run: pause },
   resume: { weight: 1, args: ['pod'], run: resume },
   cache: { weight: 1, args: ['pod'], run: emptyCache },

@@ -31,11 +31,19 @@ export function useSyncStatus() {
   return { folders: value, statusOf, error, reload };
 }
 
+const MODE_NOTES = {
+  'two-way': '',
+  'send-only': ' · only sends changes',
+  'receive-only': ' · only receives changes',
+  'upload-only': ' · only uploads, and keeps files that you delete there',
+};
+
 export function syncText(status?: Status) {
   if (!status?.dir) return '';
   if (status.held || status.skipped.some(({ failed }) => failed)) return 'Needs your attention';
   if (status.state === 'paused') return `Paused · ${status.dir}`;
-  return `${status.state === 'idle' ? 'Synced' : 'Syncing'} with ${status.dir}`;
+  const note = MODE_NOTES[status.mode ?? 'two-way'];
+  return `${status.state === 'idle' ? 'Synced' : 'Syncing'} with ${status.dir}${note}`;
 }
 
 export function SyncStatus({ folder }: { folder: Folder }) {

@@ -24,6 +24,50 @@ pub struct AddRequest {
     /// Report what the first sync would do, without changing anything.
     #[serde(default)]
     pub dry_run: bool,
+    /// The directions in which it syncs. Defaults to its present mode, or else to `two-way`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mode: Option<Mode>,
+}
+
+/// The directions in which a directory syncs.
+#[derive(Clone, Copy, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[schemars(rename = "FolderMode")]
+pub enum Mode {
+    /// Changes are sent and received.
+    #[default]
+    TwoWay,
+    /// Local changes are sent, and the directory's files are never changed.
+    SendOnly,
+    /// Changes are received, and local ones are listed as unsaved.
+    ReceiveOnly,
+    /// Like `send-only`, but local deletions do not spread.
+    UploadOnly,
+}
+
+impl Mode {
+    /// Its name in JSON and in flags.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::TwoWay => "two-way",
+            Self::SendOnly => "send-only",
+            Self::ReceiveOnly => "receive-only",
+            Self::UploadOnly => "upload-only",
+        }
+    }
+
+    /// Whether it is the default.
+    #[must_use]
+    pub const fn is_two_way(&self) -> bool {
+        matches!(self, Self::TwoWay)
+    }
+
+    /// Whether incoming changes never reach the directory.
+    #[must_use]
+    pub const fn only_sends(self) -> bool {
+        matches!(self, Self::SendOnly | Self::UploadOnly)
+    }
 }
 
 /// The folder that was added. Its first sync continues in the background.
@@ -59,6 +103,9 @@ pub struct Preview {
     pub deleted: u64,
     /// Files that differ on both sides, and would get a conflict copy.
     pub conflicts: u64,
+    /// Files in the directory that differ from the folder, and would stay so because of the mode.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unsynced: Option<u64>,
     /// Whether the directory and the folder both have files, but none in common, and have not
     /// synced before. Ask the user before adding it, unless the user chose the folder.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -114,6 +161,9 @@ pub struct FolderStatus {
     pub dir: Option<String>,
     /// The paths that are written to this disk. Empty means all.
     pub only: Vec<String>,
+    /// The directions in which the directory syncs. Absent means `two-way`.
+    #[serde(default, skip_serializing_if = "Mode::is_two_way")]
+    pub mode: Mode,
     /// The contents that this pod leaves to its peers, if any. Only `folder.status` counts them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remote: Option<RemoteFiles>,

@@ -7,7 +7,7 @@ use crate::flush::Unsynced;
 use crate::names::{Entry, Names, Obstacle};
 use crate::platform::Dir;
 use crate::root::{DISPLACED, Root, Volume};
-use crate::rules::Rules;
+use crate::rules::{Rules, locate_pod};
 use crate::scan::Scan;
 use crate::watch::{Changes, Watcher};
 use crate::write::Writer;
@@ -30,6 +30,10 @@ use std::sync::Arc;
 pub struct Directory {
     path: PathBuf,
     state_file: PathBuf,
+    /// The file that holds the marker of a read-only source.
+    marker_file: Option<PathBuf>,
+    /// The pod's folder, which never syncs.
+    pod: Option<PathBuf>,
     attached: Attached,
     rules: Option<Arc<Rules>>,
     /// The rules that a dry run adds to those on the disk.
@@ -56,8 +60,21 @@ impl Directory {
     /// tree, in an existing directory outside the folder.
     #[must_use]
     pub fn new(path: PathBuf, state_file: PathBuf) -> Self {
-        let (attached, assumed_rules) = Default::default();
-        Self { path, state_file, attached, rules: None, assumed_rules, watcher: None }
+        let (marker_file, pod, attached, rules, assumed_rules) = Default::default();
+        Self { path, state_file, marker_file, pod, attached, rules, assumed_rules, watcher: None }
+    }
+
+    /// Ignores the pod's folder if it is inside the directory, whatever the ignore rules say.
+    #[must_use]
+    pub fn excluding(self, pod: PathBuf) -> Self {
+        Self { pod: Some(pod), ..self }
+    }
+
+    /// Makes it a read-only source: its marker is in `marker_file`, every write to it fails, and it
+    /// counts as unmounted while it is empty.
+    #[must_use]
+    pub fn read_only(self, marker_file: PathBuf) -> Self {
+        Self { marker_file: Some(marker_file), ..self }
     }
 
     /// Watches the directories that scans visit from the next full scan on. Calls `wake`, possibly
@@ -120,9 +137,10 @@ impl Directory {
         let dir = self.open_top()?;
         let Attached { identity, marker, volume, displaced, names, .. } = &mut self.attached;
         let device = identity.map_or(0, |(device, _)| device);
-        let volume = *volume.get_or_insert_with(|| Volume::probe(&dir, device, marker.is_some()));
+        let is_writable = marker.is_some() && self.marker_file.is_none();
+        let volume = *volume.get_or_insert_with(|| Volume::probe(&dir, device, is_writable));
         let root = Root { dir, volume };
-        if marker.is_some() && displaced.is_none() {
+        if is_writable && displaced.is_none() {
             let recovered = DisplacedFiles::recover(&root);
             *displaced = Some(recovered.map_err(|it| about("undo an interrupted write", it))?);
             names.clear();
@@ -144,8 +162,15 @@ impl Directory {
     /// was unmounted must not report its files as missing.
     fn check_present(&mut self) -> Result<(), DiskError> {
         let dir = self.open_top()?;
-        let is_present = self.attached.marker.is_none() || marker::read(&dir)?.is_some();
+        let is_present = self.attached.marker.is_none() || self.read_marker(&dir)?.is_some();
         if is_present { Ok(()) } else { Err(gone()) }
+    }
+
+    fn read_marker(&self, dir: &Dir) -> Result<Option<Marker>, DiskError> {
+        match &self.marker_file {
+            Some(file) => marker::read_external(dir, file),
+            None => marker::read(dir),
+        }
     }
 
     fn load_rules(&mut self, root: &Root) -> Result<Arc<Rules>, DiskError> {
@@ -154,9 +179,10 @@ impl Directory {
         if !self.assumed_rules.is_empty() {
             source.extend(b"\n".iter().chain(&self.assumed_rules));
         }
+        let pod = self.pod.as_ref().map_or(Ok(None), |pod| locate_pod(&self.path, pod))?;
         let rules = match known {
-            Some(rules) if rules.source() == source => rules,
-            _ => Arc::new(Rules::compile(source)?),
+            Some(rules) if rules.are_from(&source, pod.as_deref()) => rules,
+            _ => Arc::new(Rules::compile(source, pod)?),
         };
         Ok(Arc::clone(self.rules.insert(rules)))
     }
@@ -181,7 +207,7 @@ impl Disk for Directory {
     fn marker(&mut self) -> Result<Option<Marker>, DiskError> {
         let dir = marker::open(&self.path)?;
         let identity = dir.as_ref().map(identity).transpose()?;
-        let marker = dir.as_ref().map_or(Ok(None), marker::read)?;
+        let marker = dir.as_ref().map_or(Ok(None), |dir| self.read_marker(dir))?;
         if (identity, marker) != (self.attached.identity, self.attached.marker) {
             self.attached = Attached { identity, marker, ..Attached::default() };
             if let Some(watcher) = &mut self.watcher {
@@ -195,10 +221,13 @@ impl Disk for Directory {
     fn set_marker(&mut self, marker: Marker) -> Result<(), DiskError> {
         let dir = self.open_top()?;
         // Writing it again would make an emptied directory look intact.
-        if self.attached.marker.is_some() && marker::read(&dir)?.is_none() {
+        if self.attached.marker.is_some() && self.read_marker(&dir)?.is_none() {
             return Err(gone());
         }
-        marker::write(&dir, marker).map_err(|error| about("write `.rhizome/id`", error))?;
+        match &self.marker_file {
+            Some(file) => marker::write_external(file, marker)?,
+            None => marker::write(&dir, marker).map_err(|it| about("write `.rhizome/id`", it))?,
+        }
         if self.attached.marker.replace(marker).is_none() {
             self.attached.volume = None;
         }
@@ -303,10 +332,16 @@ impl Disk for Directory {
     }
 
     fn is_staged(&mut self, id: StageId) -> Result<bool, DiskError> {
+        if self.marker_file.is_some() {
+            return Ok(false);
+        }
         staging::contains(&self.open()?, id).map_err(|error| about("read `.rhizome/tmp`", error))
     }
 
     fn clear_staged(&mut self) -> Result<(), DiskError> {
+        if self.marker_file.is_some() {
+            return Ok(());
+        }
         self.attached.unsynced.forget_staged();
         staging::clear(&self.open()?).map_err(|error| about("empty `.rhizome/tmp`", error))
     }
@@ -333,10 +368,16 @@ impl Disk for Directory {
     }
 
     fn flush(&mut self) -> Result<(), DiskError> {
+        if self.marker_file.is_some() {
+            return Ok(());
+        }
         self.write(|writer| writer.unsynced.flush(writer.root, writer.names).map_err(failed))
     }
 
     fn displaced(&mut self) -> Result<Vec<Displaced>, DiskError> {
+        if self.marker_file.is_some() {
+            return Ok(Vec::new());
+        }
         self.write(|writer| writer.displaced.list(writer.root).map_err(failed))
     }
 

@@ -90,6 +90,21 @@ pub(crate) fn read(dir: &Dir) -> Result<Option<Marker>, DiskError> {
     marker.map_err(|error| about("read `.rhizome/id`", error))
 }
 
+/// Reads the marker of a read-only source from `file`. An empty directory has none, because it is
+/// probably the mount point of a missing disk.
+pub(crate) fn read_external(dir: &Dir, file: &Path) -> Result<Option<Marker>, DiskError> {
+    if dir.names().map_err(|error| about("list the directory", error))?.is_empty() {
+        return Ok(None);
+    }
+    let bytes = crate::state::load(file)?;
+    let marker = (!bytes.is_empty()).then(|| decode(&bytes)).transpose();
+    marker.map_err(|error| about("read the marker in the pod's folder", error))
+}
+
+pub(crate) fn write_external(file: &Path, marker: Marker) -> Result<(), DiskError> {
+    crate::state::replace(file, encode(marker).as_bytes())
+}
+
 pub(crate) fn write(dir: &Dir, marker: Marker) -> io::Result<()> {
     if dir.find(STATE_DIRECTORY.as_ref())?.is_none() {
         dir.create_private_dir(STATE_DIRECTORY.as_ref())?;

@@ -32,9 +32,26 @@ pub const DEFAULT_RULES: &[&str] = &[
     // Partial transfers, and files that were deleted while open.
     "*.crdownload",
     "*.crswap",
-    ".syncthing.*.tmp",
     ".fuse_hidden*",
     ".nfs????????????????*",
+    // Syncthing, Dropbox, Nextcloud and ownCloud, Resilio Sync, and Google Drive.
+    ".stfolder",
+    ".stfolder.removed-*",
+    ".stversions",
+    ".stignore",
+    ".syncthing.*.tmp",
+    "~syncthing~*.tmp",
+    ".dropbox",
+    ".dropbox.attr",
+    ".dropbox.cache",
+    ".sync_*.db*",
+    ".csync_journal.db*",
+    ".nextcloudsync.log*",
+    ".owncloudsync.log*",
+    "/.sync/",
+    "*.!sync",
+    ".tmp.drivedownload",
+    ".tmp.driveupload",
     // Rhizome's backups and pins. Each would contain all earlier ones.
     "rhizome-????-??-??T*Z-*.car",
     "rhizome-????-??-??T*Z-*.car.spaces",
@@ -64,6 +81,8 @@ pub(crate) struct Rules {
     source: Vec<u8>,
     matcher: Gitignore,
     problems: Vec<String>,
+    /// The path of the pod's own folder, which no rule can include again.
+    pod: Option<String>,
 }
 
 impl Rules {
@@ -73,7 +92,7 @@ impl Rules {
         source.map(Option::unwrap_or_default).map_err(|error| about("read `.rhizomeignore`", error))
     }
 
-    pub(crate) fn compile(source: Vec<u8>) -> Result<Self, DiskError> {
+    pub(crate) fn compile(source: Vec<u8>, pod: Option<String>) -> Result<Self, DiskError> {
         let mut builder = GitignoreBuilder::new(".");
         for rule in DEFAULT_RULES {
             builder.add_line(None, rule).expect("the default rules are valid");
@@ -89,11 +108,12 @@ impl Rules {
         let matcher = builder
             .build()
             .map_err(|error| DiskError::Other(format!("cannot use `.rhizomeignore`: {error}")))?;
-        Ok(Self { source, matcher, problems })
+        Ok(Self { source, matcher, problems, pod })
     }
 
-    pub(crate) fn source(&self) -> &[u8] {
-        &self.source
+    /// Whether they were compiled from these arguments.
+    pub(crate) fn are_from(&self, source: &[u8], pod: Option<&str>) -> bool {
+        self.source == source && self.pod.as_deref() == pod
     }
 
     /// Describes the lines that are not valid rules.
@@ -103,7 +123,8 @@ impl Rules {
 
     /// Whether the rules match this entry itself.
     pub(crate) fn matches(&self, path: impl AsRef<Path>, is_directory: bool) -> bool {
-        self.matcher.matched(path, is_directory).is_ignore()
+        self.pod.as_ref().is_some_and(|pod| path.as_ref() == Path::new(pod))
+            || self.matcher.matched(path, is_directory).is_ignore()
     }
 
     /// Whether they match it or an ancestor. As in Git, no rule includes a file again whose
@@ -113,4 +134,16 @@ impl Rules {
         self.matches(text, is_directory)
             || text.match_indices('/').any(|(end, _)| self.matches(&text[..end], true))
     }
+}
+
+/// The path of the pod's folder within the directory `top`, if it is there.
+pub(crate) fn locate_pod(top: &Path, pod: &Path) -> Result<Option<String>, DiskError> {
+    let top = top.canonicalize().map_err(|error| about("open the directory", error))?;
+    let pod = pod.canonicalize().map_err(|error| about("locate the pod's folder", error))?;
+    if top.starts_with(&pod) {
+        return Err(DiskError::Other("the directory is inside the pod's folder".to_owned()));
+    }
+    let Ok(inner) = pod.strip_prefix(&top) else { return Ok(None) };
+    let names = Vec::from_iter(inner.iter().map(|name| name.to_string_lossy()));
+    Ok(Some(rhizome_files::nfc(&names.join("/"))))
 }

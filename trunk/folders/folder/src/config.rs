@@ -1,5 +1,6 @@
 //! The settings of one folder on one device.
 
+use crate::mode::Mode;
 use rhizome_files::{FolderId, KEEP_DAYS_DEFAULT, RelPath};
 
 pub(crate) const MINUTE_MS: u64 = 60_000;
@@ -19,6 +20,8 @@ pub struct Config {
     /// Whether this device may not write to the space. Local changes are then listed, and files
     /// that are deleted locally come back.
     pub read_only: bool,
+    /// The directions in which the directory syncs.
+    pub mode: Mode,
     /// The paths to sync, or none to sync everything. Other files stay on the disk, untouched.
     pub only: Vec<RelPath>,
     /// How long to keep a displaced file whose contents are not in the history.
@@ -39,6 +42,7 @@ impl Config {
             space: false,
             notes: false,
             read_only: false,
+            mode: Mode::TwoWay,
             only: Vec::new(),
             retention_ms: u64::from(KEEP_DAYS_DEFAULT) * DAY_MS,
             watched: true,

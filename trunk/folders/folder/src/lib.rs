@@ -17,6 +17,7 @@ mod ids;
 mod join;
 mod local;
 mod merge;
+mod mode;
 mod moves;
 pub mod notes;
 mod plan;
@@ -38,6 +39,7 @@ pub use disk::{
 };
 pub use engine::{Decision, Engine, Held};
 pub use merge::{MERGE_BYTES_MAX, merge_text};
+pub use mode::Mode;
 pub use report::{
     Action, Done, Observer, Pause, Planned, Preview, Progress, Reason, Report, Skipped,
 };

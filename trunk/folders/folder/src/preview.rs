@@ -16,7 +16,7 @@ use crate::store::{Lookup, Status, Store};
 use rhizome_files::{Kind, RelPath};
 use std::collections::BTreeSet;
 
-/// A cancelled dry run returns what it has found so far.
+/// A cancelled dry run returns what it has found so far. It plans both directions in every mode.
 pub(crate) fn preview(
     config: &Config,
     disk: &mut dyn Disk,
@@ -31,7 +31,9 @@ pub(crate) fn preview(
     }
     let mut state = State::new(Agreed::new(config.folder, 0));
     state.read_versions(store)?;
-    disk.assume_rules(&folder_rules(&state.trees, config, store, observer)?);
+    if config.writes_disk() {
+        disk.assume_rules(&folder_rules(&state.trees, config, store, observer)?);
+    }
     let listing = Listing::scan(None, config, &state.trees.agreed, disk, observer)?;
     let Listing { changed, opaque, unnamed, .. } = listing.unwrap_or_default();
     (state.trees.local.opaque, state.trees.local.unnamed) = (opaque, unnamed);

@@ -51,6 +51,7 @@ impl Wait {
         let waited_ms = now_ms.saturating_sub(since_ms);
         let delay_ms = match &reason {
             Some(reason) if reason.is_exclusion() => u64::MAX,
+            Some(Reason::ChangedElsewhere) => u64::MAX,
             // Each attempt copies the contents, so only full scans repeat this one.
             Some(Reason::DoesNotFit(_)) => u64::MAX,
             Some(Reason::ContentMissing) => {

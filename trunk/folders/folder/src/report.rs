@@ -161,6 +161,12 @@ pub enum Reason {
     /// It was changed locally, and this device may not write to the space.
     #[error("changed on this device, which can only read the space; move it out of the folder")]
     ReadOnly,
+    /// It was changed locally, and the directory only receives.
+    #[error("changed in a receive-only directory; move it out of the folder")]
+    ReceiveOnly,
+    /// It was changed, moved or deleted elsewhere, and the directory only sends.
+    #[error("changed or deleted on another device; this directory only sends")]
+    ChangedElsewhere,
     /// It changes so often that its next version is delayed.
     #[error("changes too often; its next version is delayed")]
     RateLimited,
@@ -186,6 +192,7 @@ impl Reason {
             | Self::DatabaseJournal
             | Self::NotInSpaces
             | Self::RateLimited
+            | Self::ChangedElsewhere
             | Self::NotEmpty => false,
             Self::Unreadable(_)
             | Self::Unwritable(_)
@@ -196,6 +203,7 @@ impl Reason {
             | Self::Content(_)
             | Self::DatabaseInUse
             | Self::ReadOnly
+            | Self::ReceiveOnly
             | Self::InvalidVersion(_) => true,
         }
     }

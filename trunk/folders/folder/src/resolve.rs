@@ -152,6 +152,12 @@ pub(crate) fn move_aside(file: &Version, now_ms: u64) -> Change {
     Change { add: vec![derived(moved, now_ms)], end: vec![file.id] }
 }
 
+/// The new file that keeps the contents of a version which loses its path.
+pub(crate) fn conflict_copy(loser: Version, now_ms: u64) -> Version {
+    let (file, parents) = (FileId::split_from(loser.id), vec![loser.id]);
+    derived(Version { file, parents, path: loser.conflict_path(), ..loser }, now_ms)
+}
+
 /// Makes a version current, with the id that every device derives for it.
 pub(crate) fn derived(version: Version, now_ms: u64) -> Version {
     let id = VersionId::derived(version.file, &version.parents, &version.path, version.sha256);

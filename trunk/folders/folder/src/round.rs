@@ -13,6 +13,7 @@ mod resolve;
 mod save;
 pub(crate) mod scan;
 mod selection;
+mod sending;
 mod unselected;
 
 use crate::agreed::Entry;
@@ -148,6 +149,7 @@ impl Round<'_> {
         };
         heads.iter().any(is_new)
             && !self.config.space
+            && self.config.writes_disk()
             && !trees.local.opaque.contains_key(path)
             && trees.local.changed.get(path).is_none_or(Changed::is_pending)
             && queue.reason(path).is_none_or(|why| !why.is_failure() && !why.is_exclusion())

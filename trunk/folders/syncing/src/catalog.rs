@@ -219,6 +219,7 @@ fn describe(status: &mut FolderStatus, entry: &Entry, view: &View) {
     };
     (status.reason, status.hint) = obstacle.map(|it| (it.reason, it.hint)).unzip();
     status.dir = Some(entry.dir.to_string_lossy().into_owned());
+    status.mode = entry.mode;
     status.only = entry.only.iter().map(ToString::to_string).collect();
     (status.files, status.bytes) = (report.files, report.bytes);
     (status.progress, status.pending) = (view.progress, report.to_save + report.to_write);

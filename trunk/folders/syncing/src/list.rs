@@ -1,6 +1,8 @@
 //! `folders.json`: the directories that this pod syncs. See `docs/format/folders.md`.
 
+use rhizome_api::folder::Mode;
 use rhizome_api::{ApiError, Problem, word};
+use rhizome_directory::Directory;
 use rhizome_files::{FileId, FolderId, FolderName, RelPath};
 use rhizome_home::clock;
 use rhizome_home::json_file::Content;
@@ -39,6 +41,11 @@ pub(crate) struct Entry {
     pub only: Vec<RelPath>,
     #[serde(default, skip_serializing_if = "Not::not")]
     pub paused: bool,
+    #[serde(default, skip_serializing_if = "Mode::is_two_way")]
+    pub mode: Mode,
+    /// Whether the directory cannot be written, so that its marker is in the pod's folder.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub read_only: bool,
 }
 
 /// 16 random bytes, written as hex.
@@ -47,13 +54,14 @@ pub(crate) struct Key(FileId);
 
 impl Default for List {
     fn default() -> Self {
-        Self { version: Self::VERSION, folders: Vec::new() }
+        Self { version: Self::VERSION_MIN, folders: Vec::new() }
     }
 }
 
 impl Content for List {
     const FILE: &'static str = "folders.json";
-    const VERSION: u8 = 1;
+    const VERSION: u8 = 2;
+    const VERSION_MIN: u8 = 1;
     const WAY_OUT: &'static str =
         "stop the pod, delete that file, and add each folder again with rhizome folder add DIR";
 }
@@ -63,18 +71,28 @@ impl List {
         self.folders.iter().find(|entry| entry.key == key)
     }
 
+    /// Chooses the oldest version that is safe. A release that reads only version 1 would sync
+    /// every directory both ways, and would upload the pod's folder.
+    pub fn choose_version(&mut self, pod: &Path) {
+        let canonical = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        let pod = canonical(pod);
+        let is_new = |it: &Entry| !it.mode.is_two_way() || pod.starts_with(canonical(&it.dir));
+        self.version =
+            if self.folders.iter().any(is_new) { Self::VERSION } else { Self::VERSION_MIN };
+    }
+
     /// The entry that `new` repeats, if any.
     ///
     /// # Errors
     ///
-    /// Fails if `new` overlaps the pod's folder or another entry, or syncs a folder a second time.
+    /// Fails if `new` is in the pod's folder, overlaps another entry, or syncs a folder twice.
     pub fn check(&self, new: &Entry, pod: &Path) -> Result<Option<&Entry>, ApiError> {
         let overlaps = |other: &Path| new.dir.starts_with(other) || other.starts_with(&new.dir);
         let refusal = |what: String| {
             let message = format!("cannot sync {}: it overlaps {what}", new.dir.display());
             ApiError::new(Problem::FOLDER_OVERLAP, message)
         };
-        if overlaps(pod) {
+        if new.dir.starts_with(pod) {
             let error = refusal(format!("the pod's folder, {}", pod.display()));
             return Err(error.hint("choose another directory"));
         }
@@ -109,6 +127,20 @@ impl Entry {
         format!("rhizome folder remove {}", word(&self.dir.to_string_lossy()))
     }
 
+    /// The command that syncs it in another mode.
+    pub fn mode_command(&self, mode: Mode) -> String {
+        let (dir, name) = (self.dir.to_string_lossy(), word(self.name.as_str()));
+        let space = self.space.as_ref().map(|id| format!(" --space {id}")).unwrap_or_default();
+        format!("rhizome folder add {} --name={name}{space} --{}", word(&dir), mode.name())
+    }
+
+    /// Its directory, for the pod whose folder is `pod`.
+    pub fn directory(&self, pod: &Path) -> Directory {
+        let directory = Directory::new(self.dir.clone(), self.key.tree_file(pod));
+        let directory = directory.excluding(pod.to_owned());
+        if self.read_only { directory.read_only(self.key.marker_file(pod)) } else { directory }
+    }
+
     pub fn is_same_folder(&self, other: &Self) -> bool {
         (&self.identity, &self.space, &self.name) == (&other.identity, &other.space, &other.name)
     }
@@ -122,6 +154,11 @@ impl Key {
     /// The file of the agreed tree.
     pub fn tree_file(self, pod: &Path) -> PathBuf {
         pod.join(STATE_DIRECTORY).join(format!("{}.tree", self.0))
+    }
+
+    /// The file of a read-only directory's marker.
+    pub fn marker_file(self, pod: &Path) -> PathBuf {
+        pod.join(STATE_DIRECTORY).join(format!("{}.id", self.0))
     }
 
     /// The file of a vault's own state.
@@ -152,6 +189,20 @@ mod tests {
     }
 
     #[test]
+    fn version_2_is_written_only_while_an_entry_needs_it() {
+        let fixture = include_str!("../fixtures/folders-v2.json");
+        let mut list = List::read(fixture.as_bytes()).unwrap();
+        assert_eq!((list.folders[0].mode, list.folders[0].read_only), (Mode::UploadOnly, true));
+        list.choose_version(Path::new("/var/pod"));
+        assert_eq!(serde_json::to_string_pretty(&list).unwrap(), fixture.trim_end());
+        list.folders.remove(0);
+        list.choose_version(Path::new("/var/pod"));
+        assert_eq!(list.version, 1);
+        list.choose_version(Path::new("/home/ana/pod"));
+        assert_eq!(list.version, 2);
+    }
+
+    #[test]
     fn overlaps_are_refused_and_a_repeated_entry_is_found() {
         let list = List::read(FIXTURE.as_bytes()).unwrap();
         let check = |name: &str, dir: &str| {
@@ -162,7 +213,9 @@ mod tests {
         };
         assert_eq!(check("Documents", "/home/ana/Documents"), Ok(true));
         assert_eq!(check("Other", "/home/ana/Documents2"), Ok(false));
-        for dir in ["/home/ana", "/home/ana/Documents", "/home/ana/Vault/a", "/var", "/var/pod/a"] {
+        assert_eq!(check("Other", "/var"), Ok(false));
+        let in_pod = ["/var/pod", "/var/pod/a"];
+        for dir in ["/home/ana", "/home/ana/Documents", "/home/ana/Vault/a"].iter().chain(&in_pod) {
             assert!(check("Other", dir).unwrap_err().contains("overlaps"), "{dir}");
         }
         assert!(check("Documents", "/srv/docs").unwrap_err().contains("already syncs"));

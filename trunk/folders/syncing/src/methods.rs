@@ -2,6 +2,7 @@
 
 mod add;
 mod cache;
+mod mark;
 mod wait;
 
 pub(crate) use add::add;
@@ -10,7 +11,7 @@ pub(crate) use wait::wait;
 
 use crate::catalog::{self, Known};
 use crate::folders::Folders;
-use crate::list::Entry;
+use crate::list::{Entry, Key};
 use crate::unsaved::Unsaved;
 use crate::worker::{self, Worker};
 use rhizome_api::files::Changed;
@@ -44,7 +45,7 @@ pub(crate) async fn status(
     let known = chosen(caller, request.folder.as_deref())?;
     let mut answer = statuses(caller.node(), &known)?;
     for (status, known) in answer.folders.iter_mut().zip(&known) {
-        status.remote = cache::remote_files(known).await?;
+        status.remote = cache::remote_files(caller.node(), known).await?;
     }
     Ok(answer)
 }
@@ -137,13 +138,15 @@ async fn forget(node: &Node, entry: &Entry) -> Result<(), ApiError> {
         })
     };
     let unmark = || match read_marker(&entry.dir)? {
-        Some(marker) if is_ours(marker) => remove_marker_keeping(&entry.dir, &has_expired),
+        Some(marker) if is_ours(marker) && !entry.read_only => {
+            remove_marker_keeping(&entry.dir, &has_expired)
+        }
         _ => Ok(()),
     };
     if let Err(error) = block_in_place(unmark) {
         tracing::warn!(%error, "cannot delete the marker of a removed folder");
     }
-    for path in [key.tree_file(node.dir()), key.notes_file(node.dir())] {
+    for path in [Key::tree_file, Key::notes_file, Key::marker_file].map(|it| it(key, node.dir())) {
         match std::fs::remove_file(&path) {
             Err(error) if error.kind() != ErrorKind::NotFound => {
                 tracing::warn!(%error, path = %path.display(), "cannot delete a folder's state");

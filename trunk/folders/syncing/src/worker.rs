@@ -173,7 +173,7 @@ fn step(
     let session = session.filter(|session| !session.replica().is_closed());
     let replica = replica_of(node, entry, session.as_deref().map(Session::replica))?;
     let config = session::prepare(&replica, entry)?;
-    let mut session = match session.filter(|session| session.suits(&replica, &config)) {
+    let mut session = match session.filter(|session| session.suits(&replica, entry, &config)) {
         Some(session) => session,
         None => Box::new(Session::open(node, worker, entry, replica, config.clone())?),
     };

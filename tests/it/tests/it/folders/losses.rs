@@ -9,7 +9,7 @@ use rhizome_api::DeviceKind;
 use serde_json::{Value as Json, json};
 
 /// Waits until the risks are exactly `expected`, as pairs of a kind and paths.
-async fn has_risks(device: &Device, level: &str, expected: &Json) -> Json {
+pub async fn has_risks(device: &Device, level: &str, expected: &Json) -> Json {
     let pair = |risk: &Json| json!([risk["kind"], risk["paths"]]);
     let holds = |status: &Json| {
         let risks = status["safety"]["risks"].as_array().into_iter().flatten();

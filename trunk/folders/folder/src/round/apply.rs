@@ -19,11 +19,16 @@ impl Round<'_> {
         if self.follow_incoming_moves() {
             return Ok(());
         }
-        let mut leaving = Vec::new();
+        let (mut leaving, queue) = (Vec::new(), &mut self.state.queue);
+        // The mode may have changed since these were planned.
+        if !self.config.writes_disk() {
+            queue.ready.append(&mut queue.arriving);
+        }
         for path in std::mem::take(&mut self.state.queue.ready) {
             self.state.queue.held.remove(&path);
             match self.examine(&path) {
                 None => {}
+                Some(_) if !self.config.writes_disk() => self.decline(&path)?,
                 Some(Apply::Write(_)) => drop(self.state.queue.arriving.insert(path)),
                 Some(_) => leaving.push(path),
             }
@@ -41,7 +46,7 @@ impl Round<'_> {
         match (plan, entry) {
             (Apply::Nothing, _) => drop(self.state.queue.waiting.remove(path)),
             (Apply::Blocked, _) => self.wait(path, None),
-            (Apply::Keep, _) if self.config.read_only => self.wait(path, None),
+            (Apply::Keep, _) if !self.config.saves() => self.wait(path, None),
             (Apply::Adopt(head), Some(old)) => {
                 let entry = Entry::new(head, old.found(), old.racy).after(old);
                 self.agree(path, entry);
@@ -81,6 +86,26 @@ impl Round<'_> {
         let Some(entry) = self.state.trees.agreed.get(path.as_str()).cloned() else {
             return Ok(());
         };
+        self.check_ended(path, &entry)?;
+        if entry.version.kind == Kind::File && is_open_database(self.disk, path) {
+            return Err(Failure::Skip(Reason::DatabaseInUse));
+        }
+        let heads = &self.state.trees.heads;
+        let copy = heads.of_file(FileId::split_from(entry.version.id)).find_map(|id| heads.get(id));
+        // The contents stay on the disk until their conflict copy is there.
+        if let Some(copy) = copy.map(|(copy, _)| copy.clone()).filter(|copy| copy != path) {
+            self.check_written(path, &copy)?;
+        }
+        let file = LocalFile::at(path, entry.found());
+        if entry.racy && file.hash(self.disk, self.observer)? != entry.version.sha256 {
+            self.force(path, Force::Rehash);
+            return Err(Failure::Changed);
+        }
+        Ok(())
+    }
+
+    /// Checks that the version of `entry` has ended. If it has vanished, its file is saved again.
+    pub(super) fn check_ended(&mut self, path: &RelPath, entry: &Entry) -> Result<(), Failure> {
         match self.store.lookup(entry.version.id)? {
             Lookup::Found(it) if it.is_current() && it.path == *path => {
                 // The store is ahead, unless only the executable bit has to be written.
@@ -95,20 +120,6 @@ impl Round<'_> {
                 self.force(path, Force::Save);
                 return Err(Failure::Changed);
             }
-        }
-        if entry.version.kind == Kind::File && is_open_database(self.disk, path) {
-            return Err(Failure::Skip(Reason::DatabaseInUse));
-        }
-        let heads = &self.state.trees.heads;
-        let copy = heads.of_file(FileId::split_from(entry.version.id)).find_map(|id| heads.get(id));
-        // The contents stay on the disk until their conflict copy is there.
-        if let Some(copy) = copy.map(|(copy, _)| copy.clone()).filter(|copy| copy != path) {
-            self.check_written(path, &copy)?;
-        }
-        let file = LocalFile::at(path, entry.found());
-        if entry.racy && file.hash(self.disk, self.observer)? != entry.version.sha256 {
-            self.force(path, Force::Rehash);
-            return Err(Failure::Changed);
         }
         Ok(())
     }

@@ -82,11 +82,11 @@ impl Round<'_> {
     }
 
     /// The version that deleting `path` ends. Without one, the path is just forgotten, and a
-    /// version that the user has not seen is written there.
+    /// version that the user has not seen is written there, unless the directory only sends.
     fn version_to_end(&self, path: &RelPath) -> Option<VersionId> {
         let trees = &self.state.trees;
         let id = trees.parent(path, trees.agreed.get(path.as_str())?).id;
-        (trees.heads.contains(id) && !self.config.read_only).then_some(id)
+        (trees.heads.contains(id) && self.config.spreads_deletions()).then_some(id)
     }
 
     fn end_versions(&mut self, paths: &[RelPath]) -> Result<(), Pause> {

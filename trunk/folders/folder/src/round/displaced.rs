@@ -121,8 +121,8 @@ impl Round<'_> {
         file: &Displaced,
         parent: VersionId,
     ) -> Result<VersionId, Failure> {
-        if self.config.read_only {
-            return Err(Failure::Skip(Reason::ReadOnly));
+        if let Some(reason) = self.config.save_refusal() {
+            return Err(Failure::Skip(reason));
         }
         let Displaced { id, path, found, .. } = file;
         let local = LocalFile { source: Source::Displaced(*id), path, found: *found };

@@ -13,7 +13,7 @@ impl Round<'_> {
     /// Returns whether the file has left its path. A renamed one is saved in a later round.
     pub(super) fn give_way(&mut self, file: LocalFile<'_>) -> Result<bool, Failure> {
         // A reader could not save the copy.
-        if self.config.read_only {
+        if !self.config.saves() || !self.config.writes_disk() {
             return Ok(false);
         }
         let heads = &self.state.trees.heads;

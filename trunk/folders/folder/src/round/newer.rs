@@ -10,10 +10,10 @@ use crate::content::LocalFile;
 use crate::heads::Summary;
 use crate::local::to_ms;
 use crate::notes::may_be_note;
-use crate::resolve::derived;
+use crate::resolve::conflict_copy;
 use crate::scope::IGNORE_FILE;
 use crate::store::{Change, Lookup, Store, StoreError};
-use rhizome_files::{FileId, Kind, Version};
+use rhizome_files::{Kind, Version};
 use std::collections::BTreeSet;
 
 /// A smaller difference between two times may come from the clocks of their devices.
@@ -32,7 +32,8 @@ impl Round<'_> {
         let heads = &self.state.trees.heads;
         let &[head] = heads.at(path.as_str()) else { return Ok(None) };
         if !self.state.was_synced
-            || self.config.read_only
+            || !self.config.saves()
+            || !self.config.writes_disk()
             || [found.kind, head.kind] != [Kind::File; 2]
             || path.as_str() == IGNORE_FILE
             || heads.contest(head.id).is_some()
@@ -62,10 +63,8 @@ impl Round<'_> {
         version.executable = intent.entry.disk_executable.unwrap_or(outdated.executable);
         intent.entry.version = Summary::of(version);
 
-        let (file, parents) = (FileId::split_from(outdated.id), vec![outdated.id]);
-        let path = outdated.conflict_path();
         change.end.push(outdated.id);
-        change.add.push(derived(Version { file, parents, path, ..outdated }, self.now_ms));
+        change.add.push(conflict_copy(outdated, self.now_ms));
         self.done.conflicts += 1;
     }
 }

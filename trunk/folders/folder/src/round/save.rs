@@ -118,7 +118,7 @@ impl Round<'_> {
                 Entry { unconfirmed: true, ..Entry::matched(*ended, found, racy) }
             }
             // A directory needs no version to hold the files that others write.
-            (Save::Create, None) if is_directory && self.config.read_only => return Ok(None),
+            (Save::Create, None) if is_directory && !self.config.saves() => return Ok(None),
             _ => {
                 self.check_limits(path, changed)?;
                 let from = if let Save::Rename(from) = &plan { from } else { path };
@@ -128,6 +128,8 @@ impl Round<'_> {
                 let mut saved = self.new_version(path, changed, &plan, (sha256, content))?;
                 if let Some(outdated) = outdated {
                     self.supersede(outdated, &mut saved.0, &mut saved.1);
+                } else if !self.config.writes_disk() {
+                    self.take_name(&mut saved.0)?;
                 }
                 return Ok(Some(saved));
             }
@@ -175,8 +177,8 @@ impl Round<'_> {
     }
 
     fn check_limits(&mut self, path: &RelPath, changed: &mut Changed) -> Result<(), Failure> {
-        if self.config.read_only {
-            return Err(Failure::Skip(Reason::ReadOnly));
+        if let Some(reason) = self.config.save_refusal() {
+            return Err(Failure::Skip(reason));
         }
         let mut limits = self.config.limits;
         // Saving a note stores only the edit, and editors save every few seconds all day.
@@ -225,7 +227,7 @@ impl Round<'_> {
         let old = self.state.trees.agreed.get(old_path.as_str()).cloned();
         let parent = old.as_ref().map(|old| self.state.trees.parent(old_path, old));
         let mut version = Version {
-            id: VersionId(self.ids.draw()),
+            id: self.draw_version_id(),
             file: FileId(self.ids.draw()),
             parents: Vec::new(),
             path: path.clone(),
@@ -251,7 +253,9 @@ impl Round<'_> {
                 self.state.rates.count(path, previous_ms, self.now_ms, limits);
             }
         }
-        end.retain(|id| self.state.trees.heads.contains(*id));
+        // Replacing a file with a directory, or the reverse, deletes it.
+        let may_end = *plan != Save::Create || self.config.spreads_deletions();
+        end.retain(|id| may_end && self.state.trees.heads.contains(*id));
         if let Some(from) = &from {
             self.state.trees.local.remove_missing(from);
             self.state.queue.wake_around(from);

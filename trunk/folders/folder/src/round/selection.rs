@@ -14,7 +14,7 @@ use std::ops::ControlFlow;
 impl Round<'_> {
     /// Looks for missing files outside the selection, before they count as deleted.
     pub(super) fn follow_local_moves(&mut self) -> Result<(), Pause> {
-        if self.config.only.is_empty() || self.config.read_only {
+        if self.config.only.is_empty() || !self.config.saves() {
             return Ok(());
         }
         let missing = self.state.trees.local.missing().iter();

@@ -5,6 +5,7 @@ mod deletions;
 mod expired;
 mod files;
 mod joins;
+mod modes;
 mod moves;
 mod recovery;
 

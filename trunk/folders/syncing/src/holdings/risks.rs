@@ -7,6 +7,7 @@ use crate::catalog::Known;
 use crate::folders::Folders;
 use crate::list::Entry;
 use crate::methods::selects;
+use crate::sent::SentFiles;
 use rhizome_api::ApiError;
 use rhizome_api::safety::{Risk, RiskKind};
 use rhizome_files::{FolderId, Version};
@@ -58,6 +59,7 @@ struct Subject {
     label: String,
     entry: Option<Entry>,
     is_written: bool,
+    sent: Option<SentFiles>,
 }
 
 /// The risks of each of the folders of one replica. A pin has the versions from before `pinned_ms`.
@@ -129,7 +131,9 @@ fn find(
 impl Subject {
     fn of(node: &Node, known: &Known) -> Self {
         let is_written = known.entry.as_ref().is_some_and(|entry| is_written(node, entry));
-        Self { id: known.folder.id(), label: known.label(), entry: known.entry.clone(), is_written }
+        let sent = known.entry.as_ref().and_then(|entry| SentFiles::of(node, entry));
+        let (id, label, entry) = (known.folder.id(), known.label(), known.entry.clone());
+        Self { id, label, entry, is_written: is_written && sent.is_none(), sent }
     }
 
     /// Whether the directory has every file.
@@ -151,7 +155,7 @@ impl Subject {
             | Storage::Unknown
             | Storage::Lost => {
                 *has_looked = true;
-                is_on_disk(entry, version)
+                self.sent.as_ref().map_or_else(|| is_on_disk(entry, version), |it| it.has(version))
             }
         }
     }

@@ -1,22 +1,24 @@
 //! `folder.add`: checks a directory, then previews or starts its sync.
 
+use super::mark::mark;
 use super::{forget, selection};
 use crate::catalog::{self, Known};
 use crate::folders::Folders;
 use crate::list::{Entry, Key, List};
+use crate::mode;
 use crate::store::Condition;
+use crate::unsaved;
 use crate::worker::{self, Blocked};
-use rhizome_api::folder::{AddAnswer, AddRequest, FolderStatus, Preview};
+use rhizome_api::folder::{AddAnswer, AddRequest, FolderStatus, Mode, Preview};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_directory::{Directory, read_marker};
 use rhizome_files::{Folder, FolderId};
-use rhizome_folder::{Action, Config, Disk, Engine, Marker, Observer, Pause};
+use rhizome_folder::{Action, Config, Engine, Observer, Pause};
 use rhizome_handlers::files::{find_folder, folder_name, save_folder};
 use rhizome_home::blocking::block_in_place;
 use rhizome_node::{Caller, Identity, Node, api_error};
 use rhizome_replica::Replica;
 use rhizome_space::keyring;
-use rhizome_store::create_private_folder;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -38,8 +40,12 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
         drop(tokio::time::timeout(PREVIEW_WAIT, has_history).await);
     }
 
+    if !request.dry_run && request.mode.is_some_and(|mode| mode != Mode::UploadOnly) {
+        forget_local_deletions(node, &wanted).await?;
+    }
+
     let editing = folders.lock().await;
-    let (mut entry, moved) = block_in_place(|| identify(caller, wanted, request.name.is_some()))?;
+    let (mut entry, moved) = block_in_place(|| identify(caller, wanted, &request))?;
     let replica = worker::replica_of(node, &entry, None)?;
     let (stored, condition) =
         (find_folder(&*replica, &entry.id().to_string())?, Condition::of(&replica).await?);
@@ -50,6 +56,7 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
     }
     let is_new = stored.as_ref() != Some(&folder);
     check_allowed(&entry, &condition, is_new)?;
+    mode::check_folder(&entry, &folder)?;
     entry.notes = folder.notes;
 
     let spaces = keyring::entries(caller.person()?.handle.index())?;
@@ -60,13 +67,13 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
         let folder = Known { entry: None, ..known }.status(node)?;
         let disk_warning = block_in_place(|| worker::disk_warning(&entry.dir));
         let dir = entry.dir.to_str().map(str::to_owned);
-        let folder = FolderStatus { dir, disk_warning, ..folder };
+        let folder = FolderStatus { dir, disk_warning, mode: entry.mode, ..folder };
         let pod = node.clone();
         let preview = tokio::task::spawn_blocking(move || dry_run(&pod, &replica, &entry, config));
         let preview = preview.await.map_err(|error| api_error::internal(&error))??;
         return Ok(AddAnswer { folder, joined, preview: Some(preview) });
     }
-    block_in_place(|| mark(node, &entry))?;
+    block_in_place(|| mark(node, &mut entry))?;
     if is_new {
         save_folder(&*replica, &known.folder).await?;
     }
@@ -82,6 +89,27 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
     let disk_warning = block_in_place(|| worker::disk_warning(&entry.dir));
     let folder = FolderStatus { disk_warning, ..known.status(node)? };
     Ok(AddAnswer { folder, joined, preview: None })
+}
+
+/// Scans a directory that is about to stop being upload-only. A deletion that no scan has seen would
+/// spread in the new mode.
+async fn forget_local_deletions(node: &Node, wanted: &Entry) -> Result<(), ApiError> {
+    let (folders, list) = (Folders::of(node), Folders::of(node).list());
+    let is_it = |it: &&Entry| it.dir == wanted.dir && it.mode == Mode::UploadOnly;
+    let Some(old) = list.folders.iter().find(is_it) else { return Ok(()) };
+    let worker = folders.worker(node, old.key);
+    let earlier = worker.last_rescan();
+    unsaved::save(node, std::slice::from_ref(old), None).await;
+    if worker.view().saved > earlier {
+        return Ok(());
+    }
+    let message = format!(
+        "cannot change the mode of the folder {}: it is paused or busy, so deletions in it could \
+         still spread",
+        old.name
+    );
+    let hint = format!("let it finish syncing, or first: {}", old.remove_command());
+    Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
 }
 
 /// Resolves once the replica has the history that its admin and its connected peers had.
@@ -119,6 +147,8 @@ fn entry_of(caller: &Caller, request: &AddRequest) -> Result<Entry, ApiError> {
         notes: request.notes,
         only: selection(&request.only)?,
         paused: false,
+        mode: request.mode.unwrap_or_default(),
+        read_only: false,
     })
 }
 
@@ -127,9 +157,9 @@ fn entry_of(caller: &Caller, request: &AddRequest) -> Result<Entry, ApiError> {
 fn identify(
     caller: &Caller,
     mut entry: Entry,
-    is_named: bool,
+    request: &AddRequest,
 ) -> Result<(Entry, Option<Entry>), ApiError> {
-    let node = caller.node();
+    let (node, is_named) = (caller.node(), request.name.is_some());
     let mut list = List::clone(&*Folders::of(node).checked_list()?);
     let marked = |dir: &Path| read_marker(dir).ok().flatten().map(|marker| marker.folder);
     let marker = marked(&entry.dir);
@@ -149,8 +179,11 @@ fn identify(
         None if !is_named => check_unambiguous(caller, &entry, marker)?,
         _ => {}
     }
+    if let Some(old) = repeated.or(moved.as_ref()) {
+        entry.mode = request.mode.unwrap_or(old.mode);
+    }
     if let Some(same) = repeated {
-        (entry.key, entry.paused) = (same.key, same.paused);
+        (entry.key, entry.paused, entry.read_only) = (same.key, same.paused, same.read_only);
     }
     Ok((entry, moved))
 }
@@ -202,26 +235,16 @@ fn check_allowed(entry: &Entry, condition: &Condition, is_new: bool) -> Result<(
         _ if is_new && condition.is_read_only => {
             "a reader of the space can only join an existing folder".to_owned()
         }
+        _ if entry.mode.only_sends() && condition.is_read_only => {
+            "a reader of the space cannot send changes".to_owned()
+        }
         _ => return Ok(()),
     };
     let message = format!("cannot add the folder {}: {message}", entry.name);
     Err(ApiError::new(Problem::NOT_PERMITTED, message).hint("rhizome folder list"))
 }
 
-/// Creates the directory and its marker. A marker of this folder stays, as evidence that the
-/// directory has synced. A new entry has no state to match it, so the directory still joins afresh.
-fn mark(node: &Node, entry: &Entry) -> Result<(), ApiError> {
-    // Permissions do not sync, so a new directory must not expose files that were private.
-    create_private_folder(&entry.dir).map_err(|error| unusable(&entry.dir, &error))?;
-    let found = read_marker(&entry.dir).ok().flatten();
-    if found.is_some_and(|marker| marker.folder == entry.id()) {
-        return Ok(());
-    }
-    let mut directory = Directory::new(entry.dir.clone(), entry.key.tree_file(node.dir()));
-    directory.set_marker(Marker::new(entry.id())).map_err(|error| unusable(&entry.dir, &error))
-}
-
-fn unusable(dir: &Path, error: &(dyn std::error::Error + 'static)) -> ApiError {
+pub(super) fn unusable(dir: &Path, error: &(dyn std::error::Error + 'static)) -> ApiError {
     let message = format!("cannot use the directory {}", dir.display());
     ApiError::new(Problem::LOCAL_FILE, message).caused_by(error)
 }
@@ -246,7 +269,8 @@ fn dry_run(
     let empty = (!entry.dir.exists()).then(tempfile::tempdir).transpose();
     let empty = empty.map_err(|error| unusable(&std::env::temp_dir(), &error))?;
     let dir = empty.as_ref().map_or(entry.dir.as_path(), tempfile::TempDir::path);
-    let mut directory = Directory::new(dir.to_owned(), entry.key.tree_file(node.dir()));
+    let directory = Directory::new(dir.to_owned(), entry.key.tree_file(node.dir()));
+    let mut directory = directory.excluding(node.dir().to_owned());
     let observer = &mut WhileOpen(node, replica);
     let plan = Engine::preview(config, &mut directory, &mut *opened.store, observer);
     let plan = plan.map_err(|pause| {
@@ -271,7 +295,8 @@ fn dry_run(
         }
     }
     let was_synced = matches!(read_marker(&entry.dir), Ok(Some(it)) if it.folder == entry.id());
-    Ok(Preview { unrelated: !was_synced && shares_no_file(&preview), ..preview })
+    let unrelated = !was_synced && shares_no_file(&preview);
+    Ok(mode::restrict(Preview { unrelated, ..preview }, entry.mode))
 }
 
 /// Whether both sides have files, and none on the disk equals a version in the folder.

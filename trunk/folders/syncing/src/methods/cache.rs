@@ -1,6 +1,7 @@
 //! `folder.cache`, and the counts of files that have one copy.
 
 use crate::catalog::Known;
+use crate::sent::SentFiles;
 use rhizome_api::folder::{CacheAnswer, CacheRequest, RemoteFiles};
 use rhizome_api::format::counted;
 use rhizome_api::{ApiError, Problem};
@@ -34,12 +35,17 @@ pub(crate) async fn cache(caller: &Caller, request: CacheRequest) -> Result<Cach
 }
 
 /// Counts the versions whose contents are neither in this pod nor in its synced directory.
-pub(super) async fn remote_files(known: &Known) -> Result<Option<RemoteFiles>, ApiError> {
+pub(super) async fn remote_files(
+    node: &Node,
+    known: &Known,
+) -> Result<Option<RemoteFiles>, ApiError> {
     let Some(replica) = &known.replica else { return Ok(None) };
     let (placement, mut counts) = (Placement::of_remote(replica).await?, RemoteFiles::default());
+    let sent = known.entry.as_ref().and_then(|entry| SentFiles::of(node, entry));
     each_placed(replica, known, &placement, &mut |version, holders| {
         let is_synced = known.entry.as_ref().is_some_and(|it| selects(&it.only, &version.path));
-        let is_elsewhere = version.is_current() && !is_synced;
+        let is_absent = || sent.as_ref().is_some_and(|it| !it.has(version));
+        let is_elsewhere = version.is_current() && (!is_synced || is_absent());
         counts.files += u64::from(is_elsewhere);
         match holders {
             Holders::Nobody => counts.unavailable += 1,
@@ -77,7 +83,7 @@ pub(super) async fn single_copies(
     known: &Known,
     is_dropped: impl Fn(&RelPath) -> bool,
 ) -> Result<(u64, Option<RelPath>), ApiError> {
-    let before = &known.synced()?.only;
+    let (before, sent) = (&known.synced()?.only, SentFiles::of(node, known.synced()?));
     let Some(replica) = &known.replica else { return Ok((0, None)) };
     let placement = match file_cache::limit_of(node, replica).await? {
         Some(_) => Placement::of_all(replica).await?,
@@ -90,7 +96,11 @@ pub(super) async fn single_copies(
         // A file that no peer has yet is evicted as soon as the cloud peer does.
         let is_single =
             holders == Holders::Nobody || matches!(holders, Holders::One(it) if is_host(it));
-        if version.is_current() && is_left && is_single {
+        if version.is_current()
+            && is_left
+            && is_single
+            && sent.as_ref().is_none_or(|it| it.has(version))
+        {
             count += 1;
             example.get_or_insert_with(|| version.path.clone());
         }

@@ -3,6 +3,7 @@
 use super::meter::Meter;
 use super::{Inbox, Worker, disk_warning};
 use crate::list::{Entry, STATE_DIRECTORY};
+use crate::mode;
 use crate::notes::{Vault, VaultWatch};
 use crate::store::{Condition, ConflictCopies, Contents, PodStore, Recovery};
 use rhizome_api::{ApiError, Problem};
@@ -35,6 +36,7 @@ pub(super) struct Session {
     dir: PathBuf,
     store: OpenStore,
     is_vault: bool,
+    is_read_only: bool,
     meter: Meter,
     next_ms: u64,
     recovery: Recovery,
@@ -71,6 +73,7 @@ pub(crate) fn config(entry: &Entry, folder: &Folder, condition: &Condition) -> C
         notes: folder.notes,
         only: entry.only.clone(),
         read_only: condition.is_read_only,
+        mode: mode::for_engine(entry.mode),
         retention_ms: u64::from(folder.keep_days.unwrap_or(KEEP_DAYS_DEFAULT)) * DAY_MS,
         ..Config::new(entry.id(), &condition.device)
     }
@@ -84,6 +87,7 @@ pub(super) fn prepare(replica: &Identity, entry: &Entry) -> Result<Config, ApiEr
     let stored = find_folder(replica, &entry.id().to_string())?;
     let mut folder = stored.clone().unwrap_or_else(|| Folder::new(entry.name.clone()));
     folder.notes |= entry.notes;
+    mode::check_folder(entry, &folder)?;
     if stored.as_ref() != Some(&folder) && condition.pause.is_none() && !condition.is_read_only {
         runtime.block_on(save_folder(replica, &folder))?;
     }
@@ -126,7 +130,7 @@ impl Session {
         })?;
         let notes_file = Some(entry.key.notes_file(node.dir()));
         let store = open_store(&replica, &config, &worker.wake, notes_file)?;
-        let mut directory = Directory::new(entry.dir.clone(), entry.key.tree_file(node.dir()));
+        let mut directory = entry.directory(node.dir());
         let wake = Arc::clone(&worker.wake);
         directory.watch(move || wake.notify_one());
         worker.view.send_modify(|view| view.stop(view.served, None));
@@ -142,14 +146,16 @@ impl Session {
             dir: entry.dir.clone(),
             store,
             is_vault,
+            is_read_only: entry.read_only,
             meter: Meter::default(),
             next_ms: 0,
         })
     }
 
     /// Whether it can continue with this replica and these settings.
-    pub fn suits(&self, replica: &Arc<Identity>, config: &Config) -> bool {
-        Arc::ptr_eq(&self.replica, replica) && self.is_vault == config.notes
+    pub fn suits(&self, replica: &Arc<Identity>, entry: &Entry, config: &Config) -> bool {
+        Arc::ptr_eq(&self.replica, replica)
+            && (self.is_vault, self.is_read_only) == (config.notes, entry.read_only)
     }
 
     pub const fn replica(&self) -> &Arc<Identity> {

@@ -4,8 +4,9 @@ use crate::conflicts::Conflicts;
 use crate::list::Entry;
 use rhizome_api::folder::{Progress, Skipped};
 use rhizome_api::{ApiError, Problem, word};
-use rhizome_folder::{Engine, Held, Pause, Report};
+use rhizome_folder::{Engine, Held, Pause, Reason, Report};
 use rhizome_node::api_error::with_causes;
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -31,6 +32,8 @@ pub(crate) struct View {
     pub skipped_count: u64,
     /// All skipped paths whose contents the pod may lack.
     pub unsaved: Arc<[rhizome_folder::Skipped]>,
+    /// All paths that were changed elsewhere, in a directory that only sends.
+    pub outdated: Arc<BTreeSet<String>>,
     pub held: Arc<[Held]>,
     pub conflicts: Arc<Conflicts>,
     pub is_watching: bool,
@@ -69,6 +72,8 @@ impl View {
         let mut skipped = engine.skipped();
         skipped.sort_by_key(|it| !it.reason.is_failure());
         self.unsaved = engine.unsaved().into();
+        let outdated = skipped.iter().filter(|it| it.reason == Reason::ChangedElsewhere);
+        self.outdated = Arc::new(outdated.map(|it| it.path.clone()).collect());
         self.skipped_count = skipped.len() as u64;
         let convert = |it: rhizome_folder::Skipped| Skipped {
             path: it.path,
@@ -103,6 +108,11 @@ impl Blocked {
     pub fn of(pause: &Pause, entry: &Entry) -> Self {
         let (dir, name) = (entry.dir.to_string_lossy(), word(entry.name.as_str()));
         let space = entry.space.as_ref().map(|id| format!(" --space {id}")).unwrap_or_default();
+        if entry.read_only && *pause == Pause::MarkerMissing {
+            let reason = "the directory is missing or empty; the disk may not be mounted".into();
+            let hint = format!("mount the disk, or stop syncing it: {}", entry.remove_command());
+            return Self { reason, hint, is_transient: false };
+        }
         let hint = match pause {
             Pause::MarkerMissing => format!(
                 "mount the disk; if you moved the directory or want a new copy: \

@@ -56,6 +56,44 @@ async fn a_missing_unreadable_restored_or_full_disk_deletes_nothing() {
     scans_replace_missing_watches(&laptop, &mut desk).await;
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_read_only_source_sends_its_files_and_pauses_while_it_is_unmounted() {
+    let world = World::new();
+    let disk = match SmallDisk::new(&Dir::create(world.dir().join("disk")).root, 8) {
+        Ok(disk) => disk,
+        Err(why) => return skip(&format!("cannot mount a disk here: {why}")),
+    };
+    let (laptop, mut desk, _cloud) = unsynced_pair(&world).await;
+    restart_under(&mut desk, &disk.command("env".as_ref())).await;
+    desk.files = Dir { root: disk.inside().join(FOLDER) };
+    let desk = Confined { device: desk, disk };
+    let mount = "mount --bind card docs && mount -o remount,bind,ro docs";
+    desk.run(&format!("mkdir card docs; printf one >card/first; {mount}"));
+    let add = ["folder", "add", desk.device.files.as_str()];
+    let error = desk.device.attempt(&add).unwrap_err();
+    assert!(error["error"]["hint"].as_str().unwrap().ends_with("--send-only"), "{error}");
+    desk.device.add(&["--send-only"]);
+    laptop.join(&[]).await;
+    laptop.files.receives("first", "one").await;
+
+    desk.run("for try in $(seq 100); do umount docs && exit; sleep 0.1; done; exit 1");
+    assert_eq!(desk.wait(), 9);
+    let reason = status(&desk.device).await.reason.unwrap();
+    assert!(reason.contains("missing or empty"), "{reason}");
+    desk.device.add(&[]);
+    desk.run(&format!("printf two >card/second; {mount}"));
+    assert_eq!(desk.wait(), 0);
+    laptop.files.receives("second", "two").await;
+    assert_eq!(laptop.files.tree(), Dir { root: desk.disk.outside().join("card") }.tree());
+    assert_eq!(desk.device.count_versions("first").await, 1);
+    assert!(!desk.disk.outside().join("card/.rhizome").exists());
+
+    desk.run("mount -o remount,bind,rw docs");
+    desk.device.add(&["--two-way"]);
+    laptop.files.write("third", "three");
+    Dir { root: desk.disk.outside().join("card") }.receives("third", "three").await;
+}
+
 async fn an_unmounted_disk_pauses(laptop: &Device, desk: &Confined) {
     let before = laptop.files.tree();
     // This succeeds only while the pod holds nothing open.
