@@ -71,7 +71,7 @@ async fn a_read_only_source_sends_its_files_and_pauses_while_it_is_unmounted() {
     desk.run(&format!("mkdir card docs; printf one >card/first; {mount}"));
     let add = ["folder", "add", desk.device.files.as_str()];
     let error = desk.device.attempt(&add).unwrap_err();
-    assert!(error["error"]["hint"].as_str().unwrap().ends_with("--send-only"), "{error}");
+    assert!(error["error"]["try"].as_str().unwrap().ends_with("--send-only"), "{error}");
     desk.device.add(&["--send-only"]);
     laptop.join(&[]).await;
     laptop.files.receives("first", "one").await;
