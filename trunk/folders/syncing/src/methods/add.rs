@@ -91,8 +91,8 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
     Ok(AddAnswer { folder, joined, preview: None })
 }
 
-/// Scans a directory that is about to stop being upload-only. A deletion that no scan has seen would
-/// spread in the new mode.
+/// Scans a directory that is about to stop being upload-only. A deletion that no scan has seen
+/// would spread in the new mode.
 async fn forget_local_deletions(node: &Node, wanted: &Entry) -> Result<(), ApiError> {
     let (folders, list) = (Folders::of(node), Folders::of(node).list());
     let is_it = |it: &&Entry| it.dir == wanted.dir && it.mode == Mode::UploadOnly;
