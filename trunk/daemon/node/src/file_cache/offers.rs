@@ -194,8 +194,8 @@ fn unreachable_sets(identity: &Identity) -> Result<Vec<(Cid, Manifest)>, ApiErro
     scanned.map(|()| sets).map_err(|error| api_error::replica(&error))
 }
 
-/// The files of a listed set that are cached, `copied` or in a directory. If some are not, the others
-/// get a manifest of this device, which is the same each time.
+/// The files of a listed set that are cached, `copied` or in a directory. If some are not, the
+/// others get a manifest of this device, which is the same each time.
 fn local_set(
     identity: &Identity,
     cid: Cid,
