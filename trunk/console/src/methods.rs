@@ -94,6 +94,9 @@ pub(crate) async fn call(
     }
     // Only an object: serde would also read a request, and its path, from an array.
     let request = Value::Object(read_json(&body)?);
+    if name == rhizome_api::RecoveryRestore::NAME && !request["folders_to"].is_null() {
+        site.console().picker.check(Purpose::Sync, text(&request, "folders_to")?)?;
+    }
     match (access, name) {
         (Console::File(pointer), _) => call_with_file(site, caller, name, pointer, request).await,
         (_, PIN_HISTORY) => {

@@ -18,6 +18,7 @@ mod losses;
 mod modes;
 mod notes;
 mod old_copies;
+mod recovery;
 mod replicas;
 mod selection;
 mod shared;

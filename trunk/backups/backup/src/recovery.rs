@@ -17,6 +17,7 @@
 //! - `checkpoint`: reading the documents of one
 //! - `catch_up`: fetching what came after it
 //! - `attachments`: waiting for those that a host sends, and adding those of a backup
+//! - `guided`: what the user declares lost, and where the folders go
 //! - `isolation`: keeping later changes out of a restore by date
 //! - `lost_devices`: who belongs to the identity afterwards
 //! - `partial`: continuing without the unreadable documents of a checkpoint
@@ -31,6 +32,7 @@ mod checkpoint;
 mod copies;
 mod deletions;
 mod folder;
+mod guided;
 mod isolation;
 mod lost_devices;
 mod partial;

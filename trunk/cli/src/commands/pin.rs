@@ -343,14 +343,16 @@ async fn restore(args: PinRestoreArgs, context: &Context) -> Result<Exit, ApiErr
         context.say(&format!("This pod contacts no peer until you delete {}.", marker.display()));
     }
     let answer = restored?;
-    if !dry_run {
+    // A guided restore has named its own next steps.
+    let advises = !dry_run && answer.guided.is_none();
+    if advises {
         context.warn("pins are not restored; to resume backups, run rhizome pin add NAME ADDRESS");
     }
     let mut spaces = download.files[1..].to_vec();
     for synced in answer.holdings.iter().filter(|it| it.state == HoldingState::Synced) {
         spaces.retain(|file| !file.path.contains(&synced.id));
     }
-    if !spaces.is_empty() && !dry_run {
+    if !spaces.is_empty() && advises {
         folder.disable_cleanup(true);
         let _ = std::fs::remove_file(file);
         context.say("If a space's host is permanently lost, continue from its downloaded backup:");

@@ -2,12 +2,15 @@
 //!
 //! Words never come from flags: they are read from a file, from standard input, or typed.
 
+mod guide;
+
 use crate::commands::identity::KindArg;
 use crate::context::Context;
 use crate::progress::Progress;
 use crate::{parse, prompt, render};
 use clap::{ArgGroup, Args, Subcommand};
 use rhizome_api::backup::HoldingReport;
+use rhizome_api::device::Device;
 use rhizome_api::recovery::{
     ConfirmRequest, KitAnswer, KitWord, RestoreAnswer, RestoreEvent, RestoreRequest, TestAnswer,
     TestEvent, TestRequest, UNNAMED,
@@ -64,7 +67,7 @@ pub(crate) struct TestArgs {
   rhizome recovery restore --peer pods.example.org:7733
   rhizome recovery restore --peer pods.example.org:7733 --words-file kit.txt --retire laptop
   rhizome recovery restore --peer pods.example.org:7733 --dry-run
-  rhizome recovery restore --file backup.car --retire laptop
+  rhizome recovery restore --file backup.car --all-lost --folders-to ~/Rhizome
 ")]
 #[command(group = ArgGroup::new("copy").required(true).args(["peer", "file"]))]
 pub(crate) struct RestoreArgs {
@@ -99,6 +102,16 @@ pub(crate) struct RestoreOptions {
     /// Remove this lost device (repeatable).
     #[arg(long, value_name = "DEVICE")]
     retire: Vec<String>,
+    /// This device or cloud peer is permanently lost: remove it, do not wait for it, and take over
+    /// your spaces that depended on it (repeatable).
+    #[arg(long, value_name = "DEVICE")]
+    lost: Vec<String>,
+    /// Every device and cloud peer is permanently lost, except a peer that you restore from.
+    #[arg(long, conflicts_with = "lost")]
+    all_lost: bool,
+    /// Sync each folder with a new subdirectory of DIR, and wait for its files.
+    #[arg(long, value_name = "DIR")]
+    folders_to: Option<PathBuf>,
     /// Inspect the source without restoring; a backup file is fully verified.
     #[arg(long)]
     pub(super) dry_run: bool,
@@ -264,7 +277,9 @@ pub(super) async fn restore(args: RestoreArgs, context: &Context) -> Result<Exit
 pub(super) fn exit(answer: &RestoreAnswer) -> Exit {
     let missing = answer.attachments_missing + answer.documents_missing + answer.records_missing;
     let is_partial = missing > 0 || answer.holdings.iter().any(HoldingReport::is_failure);
-    if is_partial { Exit::Partial } else { Exit::Ok }
+    let lacks_files =
+        answer.guided.iter().flat_map(|it| &it.folders).any(|it| it.problem.is_some());
+    if is_partial || lacks_files { Exit::Partial } else { Exit::Ok }
 }
 
 /// Like [`restore`], with words that the caller has already read.
@@ -286,22 +301,23 @@ pub(super) async fn restore_with(
         dry_run: args.dry_run,
         check: args.dry_run,
         isolate: args.isolate,
+        lost: args.lost,
+        all_lost: args.all_lost,
+        folders_to: args.folders_to.as_deref().map(absolute).transpose()?,
     };
-    let client = context.client().await?;
+    let (client, mut shown) = (context.client().await?, Vec::new());
     if !request.dry_run && context.may_ask() && !context.yes {
         let look = RestoreRequest { dry_run: true, ..request.clone() };
-        run_restore(&client, &look, context).await?;
-        prompt::confirm(context, "Restore this identity on this computer?").await?;
-        if request.retire.is_empty() {
-            let question = "Lost devices to remove (comma-separated names, or Enter for none):";
-            request.retire = names(&prompt::line(context, question, "--retire DEVICE").await?);
-        }
+        follow_restore(&client, &look, &mut shown, context).await?;
+        guide::ask(&mut request, &shown, context).await?;
     }
-    let answer = run_restore(&client, &request, context).await?;
+    let answer = follow_restore(&client, &request, &mut shown, context).await?;
     if !context.json {
         context.print(&render::recovery::restored(&answer, request.dry_run, &context.data));
     }
-    if !request.dry_run {
+    if let Some(guided) = &answer.guided {
+        guide::tell_what_next(&answer, guided, &request, context);
+    } else if !request.dry_run {
         tell_what_next(&answer, &request, context);
     }
     Ok(answer)
@@ -344,21 +360,32 @@ fn tell_what_next(answer: &RestoreAnswer, request: &RestoreRequest, context: &Co
     context.next_steps(&steps);
 }
 
-fn names(typed: &str) -> Vec<String> {
-    let parts = typed.split(',').map(str::trim);
-    parts.filter(|name| !name.is_empty()).map(str::to_owned).collect()
-}
-
 pub(super) async fn run_restore(
     client: &Client,
     request: &RestoreRequest,
+    context: &Context,
+) -> Result<RestoreAnswer, ApiError> {
+    follow_restore(client, request, &mut Vec::new(), context).await
+}
+
+/// `shown` holds the devices that the user has seen, which are listed again only if they differ.
+async fn follow_restore(
+    client: &Client,
+    request: &RestoreRequest,
+    shown: &mut Vec<Device>,
     context: &Context,
 ) -> Result<RestoreAnswer, ApiError> {
     let events = client.stream::<RecoveryRestore>(request).await?;
     Progress::follow(context, "documents", events, |progress, event| match event {
         RestoreEvent::Found { name, devices, last_change_ms } => {
             let found = render::recovery::found(&name, &devices, last_change_ms, &context.errors);
-            progress.aside(|| context.say(&found));
+            if std::mem::replace(shown, devices) != *shown {
+                progress.aside(|| context.say(&found));
+            }
+        }
+        RestoreEvent::Files { progress: now, .. } => {
+            progress.turn_to("files");
+            progress.set(now.done, (now.total > 0).then_some(now.total), now.bytes);
         }
         RestoreEvent::Progress(now) => {
             progress.set(now.documents, now.documents_total, now.bytes);
@@ -373,15 +400,4 @@ pub(super) async fn run_restore(
         }
     })
     .await
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn names_are_separated_by_commas() {
-        assert_eq!(names(" old laptop , phone,,"), ["old laptop", "phone"]);
-        assert_eq!(names(""), Vec::<String>::new());
-    }
 }

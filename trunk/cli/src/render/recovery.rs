@@ -6,7 +6,8 @@ use crate::render::{device, done, short};
 use crate::table::Table;
 use rhizome_api::device::Device;
 use rhizome_api::recovery::{
-    ConfirmAnswer, KitAnswer, RestoreAnswer, TestAnswer, TestedAttachments, TestedPeer,
+    ConfirmAnswer, KitAnswer, RestoreAnswer, RestoredFolder, TestAnswer, TestedAttachments,
+    TestedPeer,
 };
 
 /// Words per line of the sheet.
@@ -160,6 +161,26 @@ fn missing(answer: &RestoreAnswer, that: &str, look: &Look) -> String {
     format!("{} {lost} {that}.\n", look.paint(Tone::Bad, "✘"))
 }
 
+/// Where a folder was written, and which files it lacks.
+fn folder(folder: &RestoredFolder, look: &Look) -> String {
+    let (name, files) = (&folder.name, counted(folder.files, "file", "files"));
+    let mut line = match &folder.dir {
+        Some(dir) => format!("The folder {name} is in {dir} ({files})"),
+        None => format!("The folder {name} was not written"),
+    };
+    if folder.read_only {
+        line += "; changes there are not saved while its space is read-only";
+    }
+    let Some(problem) = &folder.problem else { return done(&format!("{line}."), look) };
+    let line = clean_line(&format!("{line}: {problem}"));
+    let mut out = format!("{} {line}.\n", look.paint(Tone::Bad, "✘"));
+    for file in &folder.missing {
+        out += &format!("  {}: {}\n", clean_line(&file.path), clean_line(&file.reason));
+    }
+    out.extend(folder.hint.iter().map(|hint| format!("  hint: {}\n", clean_line(hint))));
+    out
+}
+
 /// Everything is back, or would be.
 pub(crate) fn restored(answer: &RestoreAnswer, dry_run: bool, look: &Look) -> String {
     let name = &answer.identity.name;
@@ -182,6 +203,7 @@ pub(crate) fn restored(answer: &RestoreAnswer, dry_run: bool, look: &Look) -> St
         look,
     );
     out += &super::backup::holdings(&answer.holdings, look);
+    out.extend(answer.guided.iter().flat_map(|it| &it.folders).map(|it| folder(it, look)));
     if let Some(deleted) = answer.deleted {
         let mark = look.paint(Tone::Attention, "warning:");
         let documents = counted(deleted.documents, "document", "documents");

@@ -5,13 +5,14 @@
 /** @import { Child } from '../ui/dom.js' */
 import { ago, count, dateTime } from '../model/format.js';
 import { notice, progress } from '../ui/blocks.js';
-import { field, form, input, select, tabs } from '../ui/controls.js';
+import { button, field, form, input, select, tabs } from '../ui/controls.js';
 import { dialog } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
 import { folderField } from './backup-folder.js';
 import { holdingNotices } from './holdings.js';
 import { deviceNameField } from './identity.js';
 import { wordsField } from './kit.js';
+import { destinationField, folderNotices } from './recovered-folders.js';
 
 /** @typedef {Extract<Api['RecoveryRestoreEvent'], { event: 'found' }>} Found */
 /** @typedef {{ context: Context, modal: Dialog, report: (content: Child) => void }} Step */
@@ -112,10 +113,11 @@ async function inspect({ context, modal, report }, request) {
 }
 
 /** @type {(context: Context, modal: Dialog, request: Api['RecoveryRestoreRequest'], found: Found) => void} */
-function confirmStep({ backend, monitor }, modal, request, found) {
-  const name = deviceNameField();
+function confirmStep(context, modal, request, found) {
+  const { backend, monitor } = context;
+  const [name, destination] = [deviceNameField(), destinationField(context)];
   const devices = found.devices
-    .filter((device) => device.trusted)
+    .filter((device) => device.trusted || request.file)
     .map((device) => ({ device, box: h('input', { type: 'checkbox' }) }));
   // This is the time of a checkpoint. Later changes cannot be read before the recovery.
   const recency = found.last_change_ms
@@ -126,21 +128,24 @@ function confirmStep({ backend, monitor }, modal, request, found) {
     request.isolate && notice('warn', ISOLATED),
     h(
       'fieldset',
-      h('legend', 'Which devices are lost? They will be removed.'),
-      devices.map(({ device, box }) => h('label.check', box, device.name)),
+      h('legend', 'Which of these are permanently lost?'),
+      devices.map(({ device, box }) => h('label.check', box, device.name, !device.trusted && ' (cloud peer)')),
+      h('small', 'They will be removed, and this computer takes over your spaces that depended on them.'),
+      devices.length > 1 && h('div', button('All are lost', () => devices.forEach(({ box }) => (box.checked = true)))),
     ),
+    destination.elements,
     name.element,
   ];
   modal.show(
     form({ submit: 'Recover' }, fields, async (report) => {
-      const retire = devices.filter(({ box }) => box.checked).map(({ device }) => device.id);
+      const lost = devices.filter(({ box }) => box.checked).map(({ device }) => device.id);
       const options = {
         signal: modal.signal,
         onEvent: (/** @type {Api['RecoveryRestoreEvent']} */ event) => report(progressOf(event)),
       };
       const result = await backend.call(
         'recovery.restore',
-        { ...request, retire, name: name.value() },
+        { ...request, lost, folders_to: destination.value(), name: name.value() },
         options,
       );
       const { attachments_missing: missing = 0, waiting_for: waiting = [] } = result;
@@ -148,6 +153,7 @@ function confirmStep({ backend, monitor }, modal, request, found) {
       modal.finish(
         notice('good', `Restored ${count(result.documents, 'document')}.`),
         holdingNotices(result.holdings),
+        folderNotices(result.guided?.folders),
         request.file && notice('plain', 'To resume automatic backups, set them up again under Backup.'),
         result.deleted &&
           notice('warn', `Later changes deleted ${count(result.deleted.documents, 'document')}. See Trash.`),
@@ -166,6 +172,7 @@ function confirmStep({ backend, monitor }, modal, request, found) {
 /** @param {Api['RecoveryRestoreEvent']} event */
 function progressOf(event) {
   if ('documents' in event) return progress('Restoring documents…', event.documents, event.documents_total);
+  if (event.event === 'files') return progress(`Writing ${event.folder}…`, event.progress.done, event.progress.total);
   if (event.event === 'attachments') return progress('Restoring attachments…', event.here, event.total);
   return progress(event.event === 'waiting' ? `Waiting for ${event.device}…` : 'Restoring documents…');
 }

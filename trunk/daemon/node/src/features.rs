@@ -6,6 +6,7 @@ use crate::methods::Methods;
 use crate::{Identity, Node, PodSettings};
 use async_trait::async_trait;
 use futures_util::future::BoxFuture;
+use rhizome_api::recovery::{RestoreEvent, RestoredFolder};
 use rhizome_api::status::{Finding, StatusAnswer};
 use rhizome_api::{ApiError, Secret};
 use rhizome_block::Cid;
@@ -152,6 +153,21 @@ pub trait IdentityHook: Send + Sync {
         _identity: &Arc<Identity>,
         _space: &str,
     ) -> Result<Vec<String>, ApiError> {
+        Ok(Vec::new())
+    }
+
+    /// The caller's identity was restored. Syncs the feature's folders with new subdirectories of
+    /// `parent`, and waits for their files.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the folders cannot be listed.
+    async fn restore_folders(
+        &self,
+        _caller: &crate::Caller,
+        _parent: &std::path::Path,
+        _events: &tokio::sync::mpsc::Sender<RestoreEvent>,
+    ) -> Result<Vec<RestoredFolder>, ApiError> {
         Ok(Vec::new())
     }
 

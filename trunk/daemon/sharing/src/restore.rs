@@ -181,6 +181,13 @@ pub async fn load_copy(
     Ok((membership.ready()?, missing))
 }
 
+/// Whether `space` is a completely loaded backup, and this device is not enrolled in it yet.
+#[must_use]
+pub fn is_loaded_copy(space: &Identity) -> bool {
+    // In this order, because a load writes the second note first, and removes it last.
+    space.home.note(READ_ONLY_NOTE).is_some() && space.home.note(RESTORING_NOTE).is_none()
+}
+
 /// The step that makes a read-only copy writable.
 ///
 /// # Errors

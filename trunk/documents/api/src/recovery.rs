@@ -162,6 +162,17 @@ pub struct RestoreRequest {
     /// `isolated` in its folder is deleted. The pod must have no identity.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub isolate: bool,
+    /// Names or ids of devices and cloud peers that are permanently lost. They are removed and not
+    /// contacted, and this device takes over the identity's own spaces that they ordered.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lost: Vec<String>,
+    /// Treat every device and cloud peer as `lost`, except `peer`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub all_lost: bool,
+    /// An absolute path. Each folder is synced with a new subdirectory of it, and the restore waits
+    /// for the files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folders_to: Option<String>,
 }
 
 /// Restore progress.
@@ -193,6 +204,13 @@ pub enum RestoreEvent {
         here: u64,
         /// Total number of referenced attachments.
         total: u64,
+    },
+    /// A folder is being written. Sent only if the request has `folders_to`.
+    Files {
+        /// The folder's name.
+        folder: String,
+        /// How far it is.
+        progress: crate::folder::Progress,
     },
 }
 
@@ -268,6 +286,41 @@ pub struct RestoreAnswer {
     pub newest_ms: Option<u64>,
     /// Duration, in milliseconds.
     pub took_ms: u64,
+    /// Present if the request had `lost`, `all_lost` or `folders_to`, except after a dry run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guided: Option<GuidedRestore>,
+}
+
+/// The additional results of a guided restore.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct GuidedRestore {
+    /// The result for each folder, if the request had `folders_to`.
+    pub folders: Vec<RestoredFolder>,
+    /// Number of cloud peers that the identity still has.
+    pub cloud_peers: u64,
+}
+
+/// The result of writing one folder to its directory.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct RestoredFolder {
+    /// `NAME`, or `SPACE/NAME`. `SPACE/*` stands for the folders of a space that is absent.
+    pub name: String,
+    /// Its directory. Null if it got none.
+    #[serde(default)]
+    pub dir: Option<String>,
+    /// Number of files in the directory.
+    pub files: u64,
+    /// Whether its space is a read-only copy, so that changes in the directory are not saved yet.
+    pub read_only: bool,
+    /// Why files are missing from the directory, if any are.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub problem: Option<String>,
+    /// The first 100 of those files.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<crate::folder::Skipped>,
+    /// The next step, if there is a problem.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hint: Option<String>,
 }
 
 /// Deletions that a restore replayed. `data.undelete` reverts them.

@@ -229,10 +229,15 @@ impl Entry {
     /// The space devices that belong to live devices of the identity.
     #[must_use]
     pub fn trusted_devices(&self, person: &Person) -> Vec<DeviceId> {
+        self.devices_of(&person.devices)
+    }
+
+    /// The space devices that belong to these devices of the identity.
+    #[must_use]
+    pub fn devices_of(&self, holders: &std::collections::BTreeSet<DeviceId>) -> Vec<DeviceId> {
         let trusted = |(device, registration): (&String, &Registration)| {
             let device: DeviceId = device.parse().ok()?;
-            let holder =
-                registration.device.parse().ok().filter(|id| person.devices.contains(id))?;
+            let holder = registration.device.parse().ok().filter(|id| holders.contains(id))?;
             let signature = Signature(from_hex(&registration.signature)?);
             verify(&holder.0, REGISTRATION_DOMAIN, &device.0, &signature).ok().map(|()| device)
         };

@@ -13,6 +13,7 @@ mod list;
 mod methods;
 mod mode;
 mod notes;
+mod restored;
 mod sent;
 mod store;
 mod unsaved;
@@ -20,6 +21,7 @@ mod worker;
 
 use folders::Folders;
 use rhizome_api::ApiError;
+use rhizome_api::recovery::{RestoreEvent, RestoredFolder};
 use rhizome_api::status::Finding;
 use rhizome_identity::IdentityId;
 use rhizome_node::{Features, Identity, IdentityHook, Node, PodOptions, add_methods};
@@ -114,6 +116,15 @@ impl IdentityHook for Hook {
             Some(format!("the folder {} is incomplete: {}", it.label(), unsaved.reason()))
         };
         Ok(known.iter().filter_map(describe).collect())
+    }
+
+    async fn restore_folders(
+        &self,
+        caller: &rhizome_node::Caller,
+        parent: &std::path::Path,
+        events: &tokio::sync::mpsc::Sender<RestoreEvent>,
+    ) -> Result<Vec<RestoredFolder>, ApiError> {
+        restored::write_all(caller, parent, events).await
     }
 
     fn warnings(&self, node: &Node, identity: &Identity) -> Vec<Finding> {

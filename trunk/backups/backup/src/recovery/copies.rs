@@ -3,6 +3,7 @@
 //! A backup is old and a host may lie, lag, or have been handed nothing: of two copies everything
 //! is taken, and what the backup proves to be final stays so.
 
+use super::guided::Loss;
 use super::kit_keys;
 use rhizome_api::device::{Device, DeviceKind};
 use rhizome_api::recovery::UNNAMED;
@@ -42,6 +43,8 @@ pub struct Found {
     pub of_backup: Option<Checkpoint>,
     /// The events that a backup has after its checkpoint.
     pub unconfirmed: Vec<Run>,
+    /// What the user has declared permanently lost.
+    pub loss: Loss,
 }
 
 impl Found {
@@ -124,6 +127,7 @@ impl Found {
             hosts,
             of_backup: None,
             unconfirmed,
+            loss: Loss::default(),
         })
     }
 

@@ -1,6 +1,8 @@
 //! The folder that a restore fills: a new one, or that of an earlier attempt if it can go on there.
 
 use super::copies::Found;
+use super::guided;
+use rhizome_api::recovery::RestoreRequest;
 use rhizome_api::{ApiError, Problem};
 use rhizome_engine::Checkpoint;
 use rhizome_home::clock;
@@ -32,6 +34,7 @@ pub(super) async fn prepare(
     kit: &RecoveryKit,
     found: &Found,
     name: &str,
+    request: &RestoreRequest,
 ) -> Result<Arc<Identity>, ApiError> {
     let genesis = found.control.genesis();
     let home: IdentityHome = node.home().identity(&genesis.identity_id());
@@ -47,6 +50,7 @@ pub(super) async fn prepare(
         let keys = KeyFile { device: DeviceKeys::from_bytes(&clock::random()), kit: None };
         node.home().create(genesis, &keys, &meta)?;
     } else if home.meta().is_ok_and(|meta| meta.restoring.is_none())
+        && !guided::resumes(&home, request)
         && !meets_again(node, &home, found).await
     {
         return Err(here_already(node, &home, found, in_use.as_ref()));
@@ -60,6 +64,7 @@ pub(super) async fn prepare(
         refuse_newer(&identity, checkpoint).await?;
     }
     take_copied_records(&identity, &found.records).await?;
+    guided::begin(&identity, request)?;
     Ok(identity)
 }
 

@@ -10,9 +10,10 @@ use super::copies::Found;
 use super::folder::{
     NO_CHECKPOINT, earlier_device, has_begun, has_more, prepare, removed_here, without_others,
 };
+use super::guided::{self, Loss};
 use super::isolation::Isolation;
 use super::kit_keys;
-use super::lost_devices::{back, named, recall, removed, retire};
+use super::lost_devices::{back, recall, removed, retire};
 use super::source::Source;
 use super::{apart, deletions, partial, space_check, spaces};
 use crate::{listing, unconfirmed};
@@ -41,12 +42,15 @@ use rhizome_node::order::voters::plan_voters;
 use rhizome_replica::{Base, Command, ReplicaKeys, recovery_record};
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
 use tokio::task::block_in_place;
 
 /// How often a host is asked to let this device in: people change who belongs rarely.
 const ADMISSIONS_MAX: u32 = 3;
+
+/// How long a preview waits for the backup's hosts. The user has yet to say whether they are lost.
+const PREVIEW_WAIT: Duration = Duration::from_secs(2);
 
 /// Brings everything back.
 pub async fn restore(
@@ -56,6 +60,7 @@ pub async fn restore(
 ) -> Result<RestoreAnswer, ApiError> {
     let node = caller.node();
     request.name.as_deref().map(checked_name).transpose()?;
+    guided::check_destination(node, &request)?;
     if let Some(answer) = space_check::check_space_file(&request).await? {
         return Ok(answer);
     }
@@ -65,11 +70,12 @@ pub async fn restore(
     let of_host = [Problem::PEER_UNREACHABLE, Problem::PEER_REFUSED, Problem::NOT_CONFIRMED];
     let in_use = node.find_chosen().ok().and_then(|home| home.genesis().ok());
     let (before, is_dry) = (in_use.map(|genesis| genesis.identity_id()), request.dry_run);
-    let mut error = match bring_back(node, request, events).await {
+    let mut error = match bring_back(node, &request, &events).await {
         Ok((_, answer)) if is_dry => return Ok(answer),
-        Ok((id, answer)) => {
+        Ok((id, mut answer)) => {
             // Not before: who stops a restore goes on writing to the identity that was in use.
             node.choose(&id)?;
+            guided::finish(node, &id, &request, &events, &mut answer).await?;
             let in_use_before = before.filter(|before| *before != id).map(|id| id.to_string());
             return Ok(RestoreAnswer { in_use_before, ..answer });
         }
@@ -85,12 +91,12 @@ pub async fn restore(
 
 async fn bring_back(
     node: &Node,
-    request: RestoreRequest,
-    events: mpsc::Sender<RestoreEvent>,
+    request: &RestoreRequest,
+    events: &mpsc::Sender<RestoreEvent>,
 ) -> Result<(IdentityId, RestoreAnswer), ApiError> {
     let started = Instant::now();
     let kit = parse_kit(&request.words)?;
-    let (mut source, mut found) = copy(node, &kit, &request, &events).await?;
+    let (mut source, mut found) = copy(node, &kit, request, events).await?;
     let keys = kit_keys(&kit, &found.control);
     let checkpoint = found.newest(&keys);
     let called = found.name(&keys, checkpoint.as_ref().map(|(_, checkpoint)| checkpoint));
@@ -100,13 +106,14 @@ async fn bring_back(
     let last_change_ms = checkpoint.as_ref().and_then(|(_, checkpoint)| newest_of(checkpoint));
     let (name, devices) = (called.clone(), found.devices(&keys));
     let _ = events.send(RestoreEvent::Found { name, devices, last_change_ms }).await;
-    let gone = named(&found, &keys, &request.retire, earlier_device(node, &found))?;
+    let me = earlier_device(node, &found);
+    let gone = Loss::declare(&mut found, &keys, request, me)?;
     if request.dry_run {
-        let answer = look_into(&source, &found, (&kit, called), &request, &events).await?;
+        let answer = look_into(&source, &found, (&kit, called), request, events).await?;
         return Ok((found.control.genesis().identity_id(), answer));
     }
-    refuse_less(&found, &keys, &request, checkpoint.is_some())?;
-    let mut identity = match prepare(node, &kit, &found, &called).await {
+    refuse_less(&found, &keys, request, checkpoint.is_some())?;
+    let mut identity = match prepare(node, &kit, &found, &called, request).await {
         Ok(identity) => identity,
         Err(refused) => {
             let identity = add_attachments(node, &mut source, &found, refused).await?;
@@ -114,7 +121,7 @@ async fn bring_back(
                 true => Vec::new(),
                 false => retire(&identity, &kit, gone, request.isolate).await?,
             };
-            let answer = restored(&identity, &kit, &found, &events).await?;
+            let answer = restored(&identity, &kit, &found, events).await?;
             let file_damaged = source.is_damaged();
             return Ok((identity.id(), RestoreAnswer { retired, file_damaged, ..answer }));
         }
@@ -128,7 +135,7 @@ async fn bring_back(
     // What is here since an earlier attempt began is newer than any checkpoint.
     if !has_begun(&identity).await? {
         let copy = (&mut source, &mut found, request.incomplete);
-        (identity, bytes, base) = read_newest_whole(node, identity, copy, &keys, &events).await?;
+        (identity, bytes, base) = read_newest_whole(node, identity, copy, &keys, events).await?;
     }
     if base.is_some() {
         // Devices may have been linked or renamed while that was read.
@@ -138,15 +145,15 @@ async fn bring_back(
     let proof =
         found.proofs.iter().find(|proof| base.as_ref().is_some_and(|b| b.seen == proof.seen));
     let ground = base.map(|base| (base, proof.cloned()));
-    let record = let_in(node, &identity, &kit, &request, (&mut source, &mut found)).await?;
+    let record = let_in(node, &identity, &kit, request, (&mut source, &mut found)).await?;
     enter(&identity, record, ground).await?;
     if takes_reform {
         apart::reform_if_alone(&identity, &kit, &found).await?;
     }
-    let retired = go_on(&identity, &kit, (&found, gone), &request, &events).await;
+    let retired = go_on(&identity, &kit, (&found, gone), request, events).await;
     let retired = if takes_reform { retired.map_err(apart::with_way_out)? } else { retired? };
     let id = identity.id();
-    let answer = finish(node, identity, &kit, (source, &found), &request, &events).await?;
+    let answer = finish(node, identity, &kit, (source, &found), request, events).await?;
     let took_ms = u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX);
     Ok((id, RestoreAnswer { bytes, retired, hosts_not_asked, took_ms, ..answer }))
 }
@@ -162,7 +169,9 @@ async fn finish(
 ) -> Result<RestoreAnswer, ApiError> {
     source.read_attachments(Some(&identity)).await?;
     let keys = kit_keys(kit, &found.control);
-    let holdings = Box::pin(spaces::restore(node, &identity, &keys, request, events)).await?;
+    found.loss.save_addresses(&identity)?;
+    let lost = found.loss.devices();
+    let holdings = Box::pin(spaces::restore(node, &identity, &keys, request, lost, events)).await?;
     identity.home.change_meta(|meta| meta.restoring = None)?;
     let (identity, documents_missing) = partial::settle(node, identity).await?;
     let file = source.file().zip(found.of_backup.as_ref());
@@ -369,11 +378,15 @@ async fn copy(
     match (&request.peer, &request.file) {
         (Some(address), None) => Source::at_host(node, address, kit).await,
         (None, Some(path)) => {
-            let (file, found) =
+            let (file, mut found) =
                 block_in_place(|| Source::in_file(Path::new(path), kit, request.incomplete))?;
+            let keys = kit_keys(kit, &found.control);
+            Loss::skip_hosts(&mut found, &keys, request);
+            let is_preview = request.dry_run && !request.check;
+            let limit = if is_preview { PREVIEW_WAIT } else { Duration::MAX };
             Ok(match request.offline {
                 true => (file, found),
-                false => file.and_later(node, kit, found, events).await,
+                false => file.and_later(node, kit, found, limit, events).await,
             })
         }
         _ => {

@@ -118,19 +118,23 @@ impl Source {
     }
 
     /// Asks the hosts that a backup names: one that still runs has what came after it. The one that
-    /// knows most takes part.
+    /// knows most takes part. Hosts that have not responded within `limit` are left out.
     pub async fn and_later(
         mut self,
         node: &Node,
         kit: &RecoveryKit,
         mut found: Found,
+        limit: std::time::Duration,
         events: &mpsc::Sender<RestoreEvent>,
     ) -> (Self, Found) {
-        let hosts = found.hosts.clone();
+        let (hosts, started) = (found.hosts.clone(), std::time::Instant::now());
         for address in hosts.values().flatten() {
             let waiting = RestoreEvent::Waiting { device: address.clone(), changes: 0 };
             let _ = events.try_send(waiting);
-            match Conversation::open(node, address, kit).await {
+            let left = limit.saturating_sub(started.elapsed());
+            let opened = tokio::time::timeout(left, Conversation::open(node, address, kit));
+            let Ok(opened) = opened.await else { break };
+            match opened {
                 Ok((host, later)) => {
                     if found.add(later) {
                         self.host = Some(host);

@@ -85,6 +85,10 @@ impl SpaceBackup {
         Ok(Self { control, records, key, manifest, checkpoint, proof, runs, source })
     }
 
+    pub(super) const fn control(&self) -> &ControlLog {
+        &self.control
+    }
+
     /// Reads the whole file, and adds the result to `report`.
     pub(super) async fn verify(&mut self, report: &mut HoldingReport) -> Result<(), ApiError> {
         let came = self.read(None).await?;

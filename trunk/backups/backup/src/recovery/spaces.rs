@@ -1,6 +1,7 @@
 //! Restores an identity's spaces: from their voters if possible, and otherwise from their files.
 //!
-//! An unreachable voter may still be serving the other members, so a restore never replaces it.
+//! An unreachable voter may still be serving the other members, so a restore replaces it only if
+//! the user has declared it lost.
 
 use super::SpaceBackup;
 use super::attachments::await_attachments;
@@ -11,13 +12,16 @@ use futures_util::{StreamExt, stream};
 use rhizome_api::backup::{HoldingReport, HoldingState};
 use rhizome_api::recovery::{RestoreEvent, RestoreRequest};
 use rhizome_api::{ApiError, Problem, word};
+use rhizome_identity::DeviceId;
 use rhizome_node::api_error::with_causes;
 use rhizome_node::documents::quarantine::review;
 use rhizome_node::documents::totals::Totals;
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::{Identity, Node};
 use rhizome_replica::{Replica, ReplicaKeys};
+use rhizome_sharing::SpaceLoss;
 use rhizome_sharing::restore::{SpaceSource, enroll, load_copy, next_step, refresh};
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,11 +40,14 @@ const DAMAGED_HINT: &str =
     "rhizome space restore FILE on a better copy, or restore into a new --dir with --incomplete";
 const AHEAD: &str = "the backup has changes that the space's voter lacks";
 const AHEAD_HINT: &str = "to export them, restore into another --dir with --offline";
+const TAKEN_OVER: &str = "this device has replaced its lost cloud peer or device";
 
 struct Restorer<'a> {
     node: &'a Node,
     identity: &'a Arc<Identity>,
     request: &'a RestoreRequest,
+    /// The identity's devices and cloud peers that are permanently lost.
+    lost: &'a BTreeSet<DeviceId>,
     events: &'a mpsc::Sender<RestoreEvent>,
 }
 
@@ -50,6 +57,7 @@ pub(super) async fn restore(
     identity: &Arc<Identity>,
     keys: &ReplicaKeys,
     request: &RestoreRequest,
+    lost: &BTreeSet<DeviceId>,
     events: &mpsc::Sender<RestoreEvent>,
 ) -> Result<Vec<HoldingReport>, ApiError> {
     refresh(node, identity)?;
@@ -58,7 +66,7 @@ pub(super) async fn restore(
     // Without the listing, the registry decides which holdings are required.
     let read = |path: &String| block_in_place(|| listing::read(Path::new(path), keys)).ok();
     let recorded = request.file.as_ref().and_then(read).unwrap_or_default();
-    let restorer = Restorer { node, identity, request, events };
+    let restorer = Restorer { node, identity, request, lost, events };
     let mut steps = Vec::new();
     for listed in &current {
         let then = recorded.iter().find(|it| it.id() == listed.id());
@@ -132,9 +140,13 @@ impl Restorer<'_> {
         mut file: Option<SpaceBackup>,
         report: &mut HoldingReport,
     ) -> Result<(), ApiError> {
-        let Self { node, identity, request, events } = *self;
+        let Self { node, identity, request, lost, events } = *self;
+        let loss = SpaceLoss::of(node, identity, &report.id, lost).await?;
+        let is_orphaned = loss.includes_voter(file.as_ref().map(SpaceBackup::control));
         let mut enrolled = None;
-        if !request.offline {
+        if is_orphaned && file.is_none() {
+            report.mark(report.state, "the cloud peer or device that ordered it is lost");
+        } else if !request.offline && !is_orphaned {
             let device = format!("space {}", report.name);
             let _ = events.try_send(RestoreEvent::Waiting { device, changes: 0 });
             enrolled = Some(Box::pin(enroll(node, identity, &report.id)).await);
@@ -147,6 +159,12 @@ impl Restorer<'_> {
             }
             (failure, None) => return failure.transpose().map(drop),
         };
+        // An earlier date or a damaged copy must not replace what the other members have.
+        let may_take_over = is_orphaned && missing == 0 && !request.isolate;
+        if may_take_over && let Some(takeover) = Box::pin(loss.take_over()).await? {
+            report.detail = Some(TAKEN_OVER.to_owned());
+            report.hint = takeover.invite.map(|it| format!("send its members a new link: {it}"));
+        }
         let is_enrolled =
             space.handle.look(|it, _| it.control().state().is_live(&it.device())).await?;
         if is_enrolled {

@@ -6,6 +6,7 @@ use rhizome_folder::Pause;
 use rhizome_identity::Role;
 use rhizome_node::Identity;
 use rhizome_replica::Replica;
+use rhizome_sharing::restore::is_loaded_copy;
 
 /// The state of a replica at one moment.
 #[derive(Clone, Debug, Default)]
@@ -14,13 +15,20 @@ pub(crate) struct Condition {
     pub pause: Option<Pause>,
     /// The name for versions: the device's, or in a space the member's.
     pub device: String,
-    /// Whether this member is a reader of the space.
+    /// Whether this member is a reader of the space, or has only a copy from a backup.
     pub is_read_only: bool,
 }
 
 impl Condition {
     pub async fn of(replica: &Identity) -> Result<Self, ApiError> {
         let mut condition = replica.handle.look(|it, _| Self::inside(it)).await?;
+        // The device of a backup's copy is not enrolled, like one that is still joining.
+        if condition.pause == Some(Pause::Incomplete)
+            && is_loaded_copy(replica)
+            && replica.handle.look(|it, _| !it.control().state().is_live(&it.device())).await?
+        {
+            (condition.pause, condition.is_read_only) = (None, true);
+        }
         if replica.handle.has_moved() || replica.is_half_restored() {
             condition.pause.get_or_insert(Pause::Incomplete);
         }
