@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
+import { readFile, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Tab, launch, skip } from './browser.js';
@@ -55,5 +55,34 @@ test('automatic backups are tested, and restored from their folder by date', { s
   await tab.sees('This computer is isolated');
   await tab.sees('To sync again, delete');
   assert.equal(await tab.root.getByRole('button', { name: 'Test connection' }).count(), 0);
+  assert.deepEqual(tab.errors, []);
+});
+
+test('a recovery asks what is lost and where the folders go, and writes them', { skip }, async (t) => {
+  const [disk, home] = [await folderWith('disk'), await folderWith('home')];
+  await answerFolderDialog(home);
+  const [pod, restored, browser] = await Promise.all([Pod.withIdentity(t), Pod.empty(t), launch(t)]);
+  const { words } = await pod.ask('recovery.kit');
+  await pod.run('space', 'create', 'Trip');
+  await pod.run('folder', 'add', await folderWith('docs', { 'a.txt': 'private' }), '--name', 'docs');
+  await pod.run('folder', 'add', await folderWith('maps', { 'b.txt': 'shared' }), '--name', 'maps', '--space', 'Trip');
+  await pod.run('pin', 'add', 'disk', disk);
+  await pod.stop();
+
+  const tab = await Tab.open(browser, restored);
+  const form = await tab.openDialog(/^Recover/);
+  await form.click('From a backup');
+  await form.fill({ 'Recovery words': words, 'Backup folder': disk });
+  await form.click('Find my data', 'Continue');
+  await form.root.getByRole('checkbox').check();
+  await form.click('Choose a place');
+  await until('it is chosen', async () => (await form.field('Place for your synced folders').inputValue()) === home);
+  await form.audit('recover-questions');
+  await form.click('Recover');
+  await form.sees('Space Trip is restored.');
+  await form.sees(/Folder Trip\/maps is in .* \(1 file\)/);
+  await form.audit('recover-folders');
+  assert.equal(await readFile(join(home, 'docs/a.txt'), 'utf8'), 'private');
+  assert.equal(await readFile(join(home, 'maps (Trip)/b.txt'), 'utf8'), 'shared');
   assert.deepEqual(tab.errors, []);
 });

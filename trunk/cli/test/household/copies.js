@@ -91,20 +91,30 @@ async function restore(world, { person }, kind, source) {
   const pod = await world.newPod(`restored ${kind}`);
   // With `--offline` alone, a restored space would still reach its host.
   writeFileSync(join(pod.dir, 'isolated'), '');
-  const flags = ['--offline', '--name', 'restored', ...world.words[person]];
+  const home = await newPath('folders');
+  const flags = ['--offline', '--name', 'restored', '--folders-to', home, ...world.words[person]];
+  // A pin's spaces are taken over, and a file's stay read-only.
+  if (kind === 'pin') flags.push('--all-lost');
   const restored = await attempt(pod, `${kind} restore`, source, ...flags);
   assert.ok(hasResult(restored), restored.report);
+  const written = new Set(world.oracle.markersOf(readDirectory(home)));
   const [exported, path] = await KINDS.export(pod);
   assert.ok(hasResult(exported), exported.report);
+  const unwritten = markersOfFolders(world, path).filter((marker) => !written.has(marker));
+  assert.deepEqual(unwritten, [], `the restore did not write these: ${restored.report}`);
   await world.destroy(pod);
   return path;
 }
 
-function markersOfExport({ oracle }, root) {
+function markersOfFolders({ oracle }, root) {
   const folders = ['folders', `spaces/${SPACE}/folders`].map((it) => readDirectory(join(root, it)));
+  return folders.flatMap((tree) => [...oracle.markersOf(tree)]);
+}
+
+function markersOfExport({ oracle }, root) {
   const documents = readFileSync(join(root, 'documents.jsonl'), 'utf8').split('\n').filter(Boolean);
   const records = documents.filter((line) => JSON.parse(line).path.startsWith(`${RECORDS}/`));
-  const inFolders = folders.flatMap((tree) => [...oracle.markersOf(tree)]);
+  const inFolders = markersOfFolders({ oracle }, root);
   const attached = oracle.markersOf(readDirectory(join(root, 'files')));
   return new Set([...inFolders, ...attached, ...search(Buffer.from(records.join()))]);
 }

@@ -22,7 +22,7 @@ pub struct SpaceLoss {
     devices: Vec<DeviceId>,
     /// The space's hosts at the address of a lost cloud peer.
     hosts: Vec<DeviceId>,
-    /// The current and former voters that the keyring names.
+    /// The current and former voters that the keyring names, other than this device.
     voters: Vec<DeviceId>,
 }
 
@@ -51,11 +51,12 @@ impl SpaceLoss {
         let addresses = lost.iter().filter(is_peer).flat_map(|id| addresses_of(&meta, id));
         let (addresses, voters) = (Vec::from_iter(addresses), entry.voters());
         let hosts = voters.iter().filter(|(_, at)| overlap(at, &addresses));
+        let own = entry.devices_of(&BTreeSet::from([facts.me]));
         Ok(Self {
             membership,
             devices: entry.devices_of(lost),
             hosts: hosts.map(|(id, _)| *id).collect(),
-            voters: voters.into_keys().collect(),
+            voters: voters.into_keys().filter(|id| !own.contains(id)).collect(),
         })
     }
 

@@ -10,6 +10,7 @@ use rhizome_api::format::counted;
 use rhizome_api::recovery::{RestoreEvent, RestoredFolder};
 use rhizome_api::{ApiError, Problem};
 use rhizome_directory::read_marker;
+use rhizome_files::STATE_DIRECTORY;
 use rhizome_folder::Reason;
 use rhizome_home::blocking::block_in_place;
 use rhizome_home::clock;
@@ -120,12 +121,12 @@ async fn add(caller: &Caller, known: &Known, dir: &Path) -> Result<Entry, ApiErr
 }
 
 /// Whether a sync with `dir` would merge nothing into the folder. An interrupted attempt may have
-/// left the folder's marker there.
+/// left `.rhizome` there.
 fn is_vacant(dir: &Path, known: &Known) -> bool {
-    let is_marked = matches!(read_marker(dir), Ok(Some(it)) if it.folder == known.folder.id());
+    let is_foreign = matches!(read_marker(dir), Ok(Some(it)) if it.folder != known.folder.id());
     match std::fs::read_dir(dir) {
-        _ if dir.is_symlink() => false,
-        Ok(entries) => entries.take(2).count() <= usize::from(is_marked),
+        _ if dir.is_symlink() || is_foreign => false,
+        Ok(mut entries) => entries.all(|it| it.is_ok_and(|it| it.file_name() == STATE_DIRECTORY)),
         Err(error) => error.kind() == std::io::ErrorKind::NotFound,
     }
 }

@@ -2,9 +2,10 @@
 
 use super::cache::noise;
 use super::harness::{Device, Dir, converge};
-use crate::spaces::backups::{path, prints, words};
-use crate::spaces::{admit, empty, eventually, run, trip};
+use crate::spaces::backups::{owner, path, prints, words};
+use crate::spaces::{admit, empty, eventually, run, trip, write};
 use crate::support::{Node, World, add_peer};
+use serde_json::json;
 use std::fs;
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -81,8 +82,7 @@ async fn one_command_brings_back_private_and_shared_folders_after_everything_was
     let after = shown.split_once("[y/N]").map_or(shown.as_str(), |(_, after)| after);
     assert!(!after.contains("Waiting for") && after.matches("rhizome ").count() == 3, "{shown}");
     let status = prints(&new, "status", 0);
-    println!("{shown}\n{status}");
-    for stale in ["reform", "lost", "unreachable", "read-only", "await", "paused"] {
+    for stale in ["reform", "lost", "unreachable", "read-only", "await", "paused", "settle"] {
         assert!(!status.contains(stale), "{status}");
     }
     run(&new, "data set notes/a text=new --wait committed");
@@ -111,7 +111,6 @@ async fn a_space_whose_host_may_return_is_read_only_and_an_occupied_directory_is
     occupied.write("other.txt", "not Ana's");
     let before = occupied.tree();
     let shown = prints(&new, &format!("{restore} --lost Ana --folders-to {home}"), 9);
-    println!("{shown}\n{}", prints(&new, "status", 0));
     assert!(shown.contains("diary exists and is not an empty directory"), "{shown}");
     assert!(shown.contains("permanently lost: rhizome space reform Trip"), "{shown}");
     let shared = Dir { root: world.dir().join("home/docs (Trip)") };
@@ -143,8 +142,52 @@ async fn a_restore_that_was_killed_while_it_wrote_the_folders_can_be_repeated() 
     new.kill();
     assert!(!block_in_place(|| first.wait().unwrap()).success());
     new.start().await;
-    prints(&new, &restore, 0);
+    let shown = prints(&new, &restore, 0);
+    assert!(shown.contains("space invite Trip") && !shown.contains("Waiting for"), "{shown}");
     let tree = |name| Dir { root: home.join(name) }.tree();
     assert_eq!((tree("diary"), tree("docs (Trip)")), (private.tree(), ben.files.tree()));
     assert!(prints(&new, &restore, 6).contains("already exists here"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_host_that_is_restored_from_stays_and_keeps_ordering_the_space() {
+    let world = World::new();
+    let Household { mut ana, ben, cloud, private, .. } = Household::new(&world).await;
+    run(&ana, "data settle --level copied");
+    let (kit, home) = (words(&world, &ana).await, world.dir().join("home"));
+    ana.stop().await;
+
+    let (new, peer) = (empty(&world, "new").await, cloud.listen);
+    let flags = format!("--peer {peer} {kit} --all-lost --folders-to {}", home.display());
+    let answer = run(&new, &format!("recovery restore {flags}"));
+    assert_eq!(
+        (&answer["retired"], &answer["guided"]["cloud_peers"]),
+        (&json!(["Ana"]), &json!(1))
+    );
+    let [diary, shared] = ["diary", "docs (Trip)"].map(|name| Dir { root: home.join(name) });
+    assert_eq!((diary.tree(), shared.tree()), (private.tree(), ben.files.tree()));
+    shared.write("plan.txt", "Pisa");
+    ben.files.receives("plan.txt", "Pisa").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn files_that_the_backup_lacks_are_named_and_an_unhosted_space_is_taken_over() {
+    let world = World::new();
+    let mut ana = Device::new(&world, owner(&world).await);
+    ana.files.write("film", noise(1, 3_000_000));
+    ana.add(&[]);
+    let (file, kit) = (path(&world, "backup.car"), words(&world, &ana).await);
+    run(&ana, &format!("backup create {file}"));
+    ana.stop().await;
+    let mut bytes = fs::read(&file).unwrap();
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    fs::write(&file, bytes).unwrap();
+
+    let (new, home) = (empty(&world, "new").await, path(&world, "home"));
+    let flags = format!("{kit} --incomplete --lost Ana --folders-to {home}");
+    let shown = prints(&new, &format!("backup restore {file} {flags}"), 9);
+    assert!(shown.contains("not written") && shown.contains("  film: "), "{shown}");
+    assert!(!Dir { root: world.dir().join("home/docs") }.tree().contains_key("film"));
+    write(&new, "by", "train");
 }

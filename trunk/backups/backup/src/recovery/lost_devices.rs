@@ -2,6 +2,7 @@
 //! identity after it was recovered.
 
 use super::copies::Found;
+use rhizome_api::recovery::RestoreRequest;
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
 use rhizome_identity::{DeviceId, RecoveryKit};
@@ -15,6 +16,9 @@ use std::time::Duration;
 
 /// How long it waits for the place of the removals of lost devices before it answers without.
 const PLACE_WAIT: Duration = Duration::from_secs(10);
+
+/// The same if the voters that are left did not respond to the restore, and may not be running.
+const ABSENT_WAIT: Duration = Duration::from_secs(2);
 
 /// Fewest characters that stand for a device's id: a name is rarely so long by chance.
 const ID_START_MIN: usize = 8;
@@ -64,7 +68,7 @@ pub(super) async fn retire(
     identity: &Identity,
     kit: &RecoveryKit,
     gone: Vec<(DeviceId, String)>,
-    is_isolated: bool,
+    (found, request): (&Found, &RestoreRequest),
 ) -> Result<Vec<String>, ApiError> {
     let lost: BTreeSet<DeviceId> = gone.iter().map(|(device, _)| *device).collect();
     let me = identity.handle.device();
@@ -76,7 +80,9 @@ pub(super) async fn retire(
         let revoked = lost.into_iter().filter(|device| state.is_live(device) && *device != me);
         Some(ReformPlan { voter: me, revoked: revoked.collect(), reason: RevokeReason::Lost })
     });
-    if let Some(plan) = reform.await? {
+    let reform = reform.await?;
+    let is_absent = reform.is_none() && found.host.is_none() && !found.loss.devices().is_empty();
+    if let Some(plan) = reform {
         reform_by_kit(identity, plan, kit.clone()).await?;
     }
     let mut retired = Vec::new();
@@ -89,12 +95,13 @@ pub(super) async fn retire(
         }
         retired.push(name);
     }
-    if is_isolated && retired.is_empty() {
+    if request.isolate && retired.is_empty() {
         // The earlier voters cannot confirm this device, so there is nothing to wait for.
         return Ok(retired);
     }
     let placed = identity.handle.until(|replica| replica.status().control_waiting == 0);
-    if !matches!(tokio::time::timeout(PLACE_WAIT, placed).await, Ok(Ok(()))) {
+    let limit = if is_absent { ABSENT_WAIT } else { PLACE_WAIT };
+    if !matches!(tokio::time::timeout(limit, placed).await, Ok(Ok(()))) {
         tracing::info!("device removal is not committed yet");
     }
     Ok(retired)

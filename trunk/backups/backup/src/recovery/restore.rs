@@ -119,7 +119,7 @@ async fn bring_back(
             let identity = add_attachments(node, &mut source, &found, refused).await?;
             let retired = match gone.is_empty() {
                 true => Vec::new(),
-                false => retire(&identity, &kit, gone, request.isolate).await?,
+                false => retire(&identity, &kit, gone, (&found, request)).await?,
             };
             let answer = restored(&identity, &kit, &found, events).await?;
             let file_damaged = source.is_damaged();
@@ -245,7 +245,7 @@ async fn go_on(
         let totals = block_in_place(|| Totals::of(identity, &facts))?;
         await_attachments(identity, &totals, events).await?;
     }
-    let retired = retire(identity, kit, gone, request.isolate).await?;
+    let retired = retire(identity, kit, gone, (found, request)).await?;
     plan_voters(identity).await;
     Ok(retired)
 }

@@ -5,7 +5,7 @@ use crate::format::clean_line;
 use crate::prompt;
 use rhizome_api::ApiError;
 use rhizome_api::device::Device;
-use rhizome_api::recovery::{GuidedRestore, RestoreAnswer, RestoreRequest};
+use rhizome_api::recovery::{GuidedRestore, RestoreAnswer, RestoreRequest, UNNAMED};
 use rhizome_home::client::absolute;
 use std::path::{Path, PathBuf};
 
@@ -89,6 +89,7 @@ pub(super) fn tell_what_next(
             "rhizome peer add INVITATION",
             "add a cloud peer",
         ),
+        (answer.identity.name == UNNAMED, "rhizome identity rename NAME", "name the identity"),
     ];
     let due = steps.into_iter().filter(|step| step.0).map(|(_, command, why)| (command, why));
     context.next_steps(&due.take(3).collect::<Vec<_>>());

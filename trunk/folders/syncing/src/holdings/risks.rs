@@ -205,6 +205,9 @@ fn hint(cause: Cause, known: &Known, exposure: &Exposure<'_>) -> String {
             let space = known.space_id().map(|id| format!(" --space {id}")).unwrap_or_default();
             let settle = format!("rhizome data settle --level copied{space}");
             match exposure.silent_hosts().join(", ").as_str() {
+                "" if known.replica.as_deref().is_some_and(is_unconnected_space) => {
+                    "bring another device of the space online, or add a cloud peer".to_owned()
+                }
                 "" => settle,
                 hosts => {
                     format!("no copy on {hosts} can be confirmed until it is back; then: {settle}")
@@ -213,6 +216,10 @@ fn hint(cause: Cause, known: &Known, exposure: &Exposure<'_>) -> String {
         }
         Cause::OnlyElsewhere => "rhizome folder cache all".to_owned(),
     }
+}
+
+fn is_unconnected_space(replica: &rhizome_node::Identity) -> bool {
+    replica.is_space() && replica.connections().expected().is_empty()
 }
 
 /// How to get files back from a backup file.
