@@ -29,6 +29,12 @@ impl Findings {
         self.is_full = true;
     }
 
+    /// Whether the audit reads every block.
+    #[must_use]
+    pub const fn is_full(&self) -> bool {
+        self.is_full
+    }
+
     /// The blocks that were read back intact.
     #[must_use]
     pub const fn intact(&self) -> &BTreeSet<Cid> {

@@ -7,20 +7,24 @@
 //! sync session, and what the blocks mean is nobody's business here.
 //!
 //! `trunk/backups/pinning` drives asynchronous targets with the same [`Batch`], [`sample`] and
-//! [`Findings`].
+//! [`Findings`], and packs their small blocks with [`PackBuilder`] and [`Catalog`].
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns the files of a pin folder")]
 
 mod batch;
+mod catalog;
 mod directory;
 mod findings;
+mod pack;
 mod piece;
 mod plan;
 mod reconcile;
 mod target;
 
 pub use batch::Batch;
+pub use catalog::{Catalog, Sweep};
 pub use directory::{DirectoryTarget, OpenError};
 pub use findings::Findings;
+pub use pack::{PACK_BYTES_MAX, PACKED_BLOCK_BYTES_MAX, PackBuilder, PackEntry, PackName};
 pub use piece::{Piece, PieceHasher};
 pub use plan::{
     AUDIT_BLOCKS, AUDIT_PAUSE_MS, Holding, PUT_BLOCKS_MAX, Pin, Present, Step, plan, sample,

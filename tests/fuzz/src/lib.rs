@@ -18,6 +18,7 @@ pub mod import;
 pub mod ipfs;
 pub mod link;
 mod membership;
+pub mod pack;
 pub mod raft;
 pub mod search;
 pub mod seeds;

@@ -134,6 +134,8 @@ const OTHERS: &[(&str, &str)] = &[
     ("local-api.md", "trunk/documents/api/fixtures/v1.json"),
     ("order.md", "root/cluster/fixtures/chain-v1.bin"),
     ("pins.md", "trunk/backups/pinning/fixtures/pins-v2.json"),
+    ("pins.md", "trunk/backups/pinning/fixtures/pin-v2.cbor"),
+    ("pins.md", "root/pin/fixtures/pack-v1.car"),
     ("quarantine.md", "trunk/daemon/node/fixtures/quarantine-back-v1.cbor"),
     ("quarantine.md", "trunk/daemon/node/fixtures/quarantine-hidden-v1.cbor"),
     ("recovery-kit.md", "root/identity/fixtures/recovery-kit.v1.txt"),

@@ -21,6 +21,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("snapshot", &["root/block", "root/replica", "root/seal"]),
     ("car", &["root/block", "root/store"]),
     ("backup", &["trunk/backups/backup"]),
+    ("pack", &["root/pin"]),
     ("document", &["trunk/documents/doc", "trunk/documents/lens"]),
     ("link", &["root/identity"]),
     ("import", &["trunk/documents/import"]),

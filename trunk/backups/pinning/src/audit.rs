@@ -167,7 +167,7 @@ pub(crate) async fn fetch_head(target: &dyn Target, root: Cid) -> Result<Option<
 }
 
 pub(crate) async fn fetch(target: &dyn Target, cid: Cid) -> Result<Fetched, ApiError> {
-    Ok((cid, target.get(cid).await?.filter(|bytes| cid.names(bytes))))
+    Ok((cid, target.get_intact(cid).await?))
 }
 
 pub(crate) fn links(cid: Cid, bytes: &[u8]) -> Result<Vec<Cid>, ApiError> {

@@ -2,7 +2,8 @@
 
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, CborError, Cid, Version, decode, kind};
-use serde::{Deserialize, Serialize};
+use serde::de::IntoDeserializer;
+use serde::{Deserialize, Deserializer, Serialize};
 use std::collections::BTreeMap;
 
 /// Backup times keep increasing across clock adjustments up to this size.
@@ -16,7 +17,7 @@ kind! {
 #[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) struct Head {
     k: PinKind,
-    v: Version<1>,
+    v: Layout,
     pub created_ms: u64,
     /// Number of attachments and spaces that the backup omits.
     pub left_out: u64,
@@ -26,9 +27,38 @@ pub(crate) struct Head {
     pub spaces: BTreeMap<String, Cid>,
 }
 
+/// The version. A release that reads no packs must refuse a packed backup instead of missing its
+/// blocks.
+#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[serde(into = "u8")]
+enum Layout {
+    Loose = 1,
+    Packed = 2,
+}
+
+impl From<Layout> for u8 {
+    fn from(layout: Layout) -> Self {
+        layout as Self
+    }
+}
+
+impl<'de> Deserialize<'de> for Layout {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        match u64::deserialize(deserializer)? {
+            2 => Ok(Self::Packed),
+            other => Version::<1>::deserialize(other.into_deserializer()).map(|_| Self::Loose),
+        }
+    }
+}
+
 impl Head {
     pub const fn new(backup: Cid, spaces: BTreeMap<String, Cid>, left_out: u64) -> Self {
-        Self { k: PinKind, v: Version, created_ms: 0, left_out, backup, spaces }
+        Self { k: PinKind, v: Layout::Loose, created_ms: 0, left_out, backup, spaces }
+    }
+
+    /// Sets the version for a target that has packs, or has none.
+    pub const fn set_packed(&mut self, is_packed: bool) {
+        self.v = if is_packed { Layout::Packed } else { Layout::Loose };
     }
 
     /// Returns `None` if the block is malformed, and an error if its version is newer.
@@ -46,7 +76,7 @@ impl Head {
         Block::encode(self).expect("a head has a DAG-CBOR form")
     }
 
-    /// Whether the two differ at most in their time.
+    /// Whether the two differ at most in their time and version.
     pub fn has_contents_of(&self, other: &Self) -> bool {
         (self.backup, &self.spaces, self.left_out) == (other.backup, &other.spaces, other.left_out)
     }
@@ -113,8 +143,18 @@ mod tests {
     fn version_1_reads_and_a_newer_version_is_not_damage() {
         assert_eq!(Head::read(FIXTURE).unwrap(), Some(head(7, 2, "space")));
         let mut newer = FIXTURE.to_vec();
-        newer[9] = 2;
+        newer[9] = 3;
         assert_eq!(Head::read(&newer).unwrap_err().id, Problem::FORMAT.id);
+    }
+
+    #[test]
+    fn version_2_marks_a_packed_backup_and_each_version_keeps_its_root() {
+        let mut packed = head(7, 2, "space");
+        assert_eq!(packed.to_block().bytes, FIXTURE);
+        packed.set_packed(true);
+        let fixture = include_bytes!("../fixtures/pin-v2.cbor");
+        assert_eq!(packed.to_block().bytes, fixture);
+        assert_eq!(Head::read(fixture).unwrap(), Some(packed));
     }
 
     #[test]

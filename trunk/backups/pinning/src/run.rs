@@ -42,10 +42,11 @@ pub(crate) async fn run(
         // After damage, a new root makes a pinning service fetch the missing blocks again.
         let is_undamaged = audit.findings.damaged().is_empty();
         match newest.filter(|it| it.has_contents_of(&head) && is_undamaged) {
-            Some(unchanged) => head.created_ms = unchanged.created_ms,
+            Some(unchanged) => head = unchanged.clone(),
             None => {
                 let after_newest = newest.map_or(0, |it| it.created_ms.saturating_add(1));
                 head.created_ms = at_ms.max(after_newest);
+                head.set_packed(target.has_packs());
                 uploader.add(head.to_block()).await?;
                 uploader.flush().await?;
                 target.commit(head.to_block().cid).await?;
@@ -124,7 +125,10 @@ async fn release_others(
     let mut lost: Vec<Cid> = audit.lost().copied().collect();
     // An unreadable node of an earlier backup may lead to the only copy of an omitted file.
     if run.left_out == 0 || lost.is_empty() {
-        target.retain(&live).await?;
+        match audit.findings.is_full() {
+            true => target.retain_exactly(&live).await?,
+            false => target.retain(&live).await?,
+        }
         lost.retain(|cid| live.contains(cid));
     }
     let affected = audit.affected();

@@ -4,15 +4,18 @@ mod folder;
 mod http;
 mod kubo;
 mod objects;
+mod packed;
 mod service;
 
 use crate::head::is_id;
 use data_encoding::HEXLOWER;
+use packed::Packed;
 use rhizome_api::pin::PinLocation;
 use rhizome_api::{ApiError, Problem, Secret};
 use rhizome_block::{Block, Cid, Codec};
 use rhizome_identity::SigningPublic;
 use rhizome_node::{Identity, api_error};
+use rhizome_pin::PackName;
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -53,6 +56,16 @@ impl Namespace {
         format!("{}/{:02x}/{cid}", self.device, cid.digest()[0])
     }
 
+    /// Relative to the owner's folder.
+    fn packs_path(&self) -> String {
+        format!("{}/packs", self.device)
+    }
+
+    /// Relative to the owner's folder.
+    fn pack_path(&self, name: PackName) -> String {
+        format!("{}/{name}", self.packs_path())
+    }
+
     /// The start of the IPFS pin names of all of the owner's devices.
     fn pin_prefix(&self) -> String {
         format!("rhizome-{}-", self.owner)
@@ -91,14 +104,30 @@ pub(crate) trait Target: Send + Sync {
     /// The unverified bytes of a block, or `None` if it is missing or oversized.
     async fn get(&self, cid: Cid) -> Result<Option<Vec<u8>>, ApiError>;
 
+    /// The verified bytes of a block, or `None` if it is missing or corrupt.
+    async fn get_intact(&self, cid: Cid) -> Result<Option<Vec<u8>>, ApiError> {
+        Ok(self.get(cid).await?.filter(|bytes| cid.names(bytes)))
+    }
+
     /// The blocks may be unreadable until the next commit.
     async fn put(&self, blocks: Vec<Block>) -> Result<(), ApiError>;
 
     /// Makes an uploaded backup durable and visible.
     async fn commit(&self, root: Cid) -> Result<(), ApiError>;
 
-    /// Releases all of this device's backups and blocks that are not in `live`.
+    /// Releases all of this device's backups and blocks that are not in `live`. A dead block may
+    /// stay in a pack with live ones.
     async fn retain(&self, live: &BTreeSet<Cid>) -> Result<(), ApiError>;
+
+    /// Like [`Self::retain`], but rewrites every pack that has a dead block.
+    async fn retain_exactly(&self, live: &BTreeSet<Cid>) -> Result<(), ApiError> {
+        self.retain(live).await
+    }
+
+    /// Whether it stores small blocks in packs.
+    fn has_packs(&self) -> bool {
+        false
+    }
 }
 
 /// Creates a client. Sends no request.
@@ -116,11 +145,11 @@ pub(crate) fn open(
         return Err(invalid("--kubo and --gateway apply only to a pinning service"));
     }
     Ok(match scheme {
-        "s3" => Box::new(objects::Objects::bucket(location, namespace)?),
+        "s3" => Box::new(Packed::new(objects::Objects::bucket(location, namespace)?)),
         "kubo" => Box::new(kubo::Kubo::new(url, credentials, namespace)?),
         "service" => Box::new(service::Service::new(url, location, namespace)?),
         _ if Path::new(address).is_absolute() => {
-            Box::new(folder::Folder::open(Path::new(address), namespace)?)
+            Box::new(Packed::new(folder::Folder::open(Path::new(address), namespace)?))
         }
         _ => return Err(invalid("expected a folder, s3://BUCKET, kubo:URL or service:URL")),
     })

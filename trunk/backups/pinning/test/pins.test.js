@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { PHONE, Tab, launch, skip as noBrowser } from '../../../console/test/browser.js';
@@ -12,7 +12,8 @@ import { PROGRAM, Pod, folderWith, until } from '../../../console/test/pod.js';
 import { Minio } from '../../../hosting/fleet/test/servers.js';
 import { lacks, startKubo, startPinningService } from './servers.js';
 
-const PHOTO = randomBytes(1_500_000);
+/** Both of its chunks are too large for a pack. */
+const PHOTO = randomBytes(1_600_000);
 const SECRET = 'correct-horse-battery';
 
 const fileWith = async (text) => join(await folderWith('file', { text }), 'text');
@@ -23,6 +24,12 @@ const filesIn = (folder) =>
     .map((name) => join(folder, name))
     .filter((path) => statSync(path).isFile())
     .sort((one, other) => statSync(other).size - statSync(one).size);
+
+/** The number of loose and packed blocks. A pack's name starts with its count. */
+const blocksIn = (folder) =>
+  filesIn(folder)
+    .filter((path) => !path.includes('roots'))
+    .reduce((sum, path) => sum + (parseInt(basename(path), 10) || 1), 0);
 
 const runPin = async (pod, ...args) => (await pod.run('pin', ...args)).pins[0].last;
 const warnings = async (pod) => JSON.stringify((await pod.run('status')).warnings ?? []);
@@ -93,7 +100,9 @@ test('a folder', async (t) => {
   const out = await folderWith('out');
 
   await t.test('holds one encrypted backup, which an idle pod does not change', async () => {
-    assert.equal(filesIn(disk).length, run.blocks + 1);
+    await runPin(pod, 'verify');
+    assert.equal(blocksIn(disk), run.blocks);
+    assert.ok(filesIn(disk).length <= 6, 'two packs at most, two chunks, a root block and its marker');
     assert.ok(filesIn(disk).every((path) => !readFileSync(path).includes('written later')));
     const again = await runPin(pod, 'sync');
     assert.deepEqual([again.root, again.bytes_uploaded], [run.root, 0]);

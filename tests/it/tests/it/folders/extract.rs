@@ -4,7 +4,8 @@ use super::cache::noise;
 use super::harness::{Device, Dir, Tree, pair, single};
 use crate::spaces::backups::{path, prints, words};
 use crate::spaces::run;
-use crate::support::folder::files;
+use crate::support::folder::{files, lay_out};
+use crate::support::pin_blocks;
 use crate::support::{PATIENCE, World, rhizome, until};
 use rhizome_schema::Timestamp;
 use serde_json::Value as Json;
@@ -155,8 +156,10 @@ async fn damage_and_wrong_words_are_reported_and_intact_files_are_still_extracte
     assert_eq!(Vec::from_iter(reader.tree("out/docs").into_keys()), ["note"]);
 
     // Without any one other block, the note is either intact, or the command does not succeed.
-    for (name, bytes) in blocks.iter().filter(|(_, bytes)| bytes.len() < 100_000) {
-        fs::remove_file(disk.join(name)).unwrap();
+    let (intact, mut small) = (files(&disk), pin_blocks::stored(&disk));
+    small.retain(|it| it.block.bytes.len() < 100_000);
+    for name in small.iter().map(|it| it.block.cid) {
+        pin_blocks::remove(&disk, name);
         let mut command = rhizome(&reader.dir, &["pin", "extract", &reader.disk, "docs/note"]);
         let out = tempfile::tempdir().unwrap();
         command.args(reader.words.split(' ')).arg("--incomplete").arg("--to").arg(out.path());
@@ -165,7 +168,8 @@ async fn damage_and_wrong_words_are_reported_and_intact_files_are_still_extracte
         assert!(note.as_deref().is_none_or(|note| note == "intact"), "{name:?}");
         assert!(note.is_some() || !output.status.success(), "{name:?}: {output:?}");
         assert_ne!(output.status.code(), Some(101), "{name:?}: {output:?}");
-        fs::write(disk.join(name), bytes).unwrap();
+        fs::remove_dir_all(&disk).unwrap();
+        lay_out(&disk, &intact);
     }
 
     let other = rhizome_identity::RecoveryKit::from_entropy([7; 32]).words().join(" ");

@@ -1,8 +1,8 @@
 //! Pins that keep several dated backups.
 
 use super::backups::{path, prints, says, words};
-use super::pins::files;
 use super::{empty, person, reads, run, trip, write};
+use crate::support::pin_blocks::{remove, stored};
 use crate::support::{Node, World, random};
 use rhizome_schema::Timestamp;
 use serde_json::{Value as Json, json};
@@ -52,7 +52,9 @@ async fn a_restore_by_date_has_that_dates_data_although_the_host_has_later_chang
     assert_eq!(new.get("notes/large").await.unwrap(), ana.get("notes/large").await.unwrap());
 
     let last = &run(&ana, &format!("pin add disk {disk} --keep 1"))["pins"][0]["last"];
-    assert_eq!(last["blocks"], files(disk.as_ref()).len() - 1);
+    assert_eq!(history(&ana).len(), 1);
+    run(&ana, "pin verify");
+    assert_eq!(last["blocks"], stored(&disk).len());
 
     new.stop().await;
     fs::remove_file(new.dir.join("isolated")).unwrap();
@@ -66,17 +68,16 @@ async fn an_earlier_backup_is_repaired_or_reported_and_displaces_no_other() {
     let (ana, disk) = (person(&world, "Ana").await, path(&world, "disk"));
     write_large(&ana).await;
     run(&ana, &format!("pin add disk {disk} --keep 9"));
-    let blocks = files(disk.as_ref());
-    let large = blocks.iter().max_by_key(|it| it.metadata().unwrap().len()).unwrap();
+    let blocks = Vec::from_iter(stored(&disk).into_iter().map(|it| it.block));
     write_large(&ana).await;
     run(&ana, "pin sync");
-    fs::remove_file(large).unwrap();
+    remove(&disk, blocks[0].cid);
     says(&ana, "pin sync", 0, "1 block was missing");
-    assert!(large.exists());
+    assert!(stored(&disk).iter().any(|it| it.block == blocks[0]));
 
     // Only the target has the root of an earlier backup.
     let is_root = |bytes: &[u8]| rhizome_block::peek_kind(bytes) == Some("backup");
-    fs::remove_file(blocks.iter().find(|it| is_root(&fs::read(it).unwrap())).unwrap()).unwrap();
+    remove(&disk, blocks.iter().find(|it| is_root(&it.bytes)).unwrap().cid);
     says(&ana, "pin sync", 9, "1 earlier backup cannot be repaired");
     let backups = history(&ana);
     assert_eq!(backups.iter().position(|it| it["damaged"] == true), Some(backups.len() - 1));

@@ -2,17 +2,11 @@
 
 use super::backups::{lose_spaces, owner, path, prints, says, words};
 use super::{empty, eventually, person, reads, run, write};
+use crate::support::pin_blocks::{corrupt, stored};
 use crate::support::{Node, World, export, laptop_and_phone, random};
 use serde_json::json;
-use std::fs;
-use std::path::{Path, PathBuf};
 
 const DOCUMENTS: usize = 10;
-
-pub fn files(folder: &Path) -> Vec<PathBuf> {
-    let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
-    paths.flat_map(|path| if path.is_dir() { files(&path) } else { vec![path] }).collect()
-}
 
 /// Pins documents that have a block each, and flips a bit in one of those blocks.
 async fn pin_and_damage(node: &Node, disk: &str) {
@@ -21,10 +15,7 @@ async fn pin_and_damage(node: &Node, disk: &str) {
         node.commit(&format!("notes/{n}"), json!({ "text": text })).await;
     }
     run(node, &format!("pin add disk {disk}"));
-    let block = files(disk.as_ref()).into_iter().max_by_key(|it| it.metadata().unwrap().len());
-    let mut bytes = fs::read(block.as_ref().unwrap()).unwrap();
-    bytes[100] ^= 1;
-    fs::write(block.unwrap(), bytes).unwrap();
+    corrupt(&stored(disk)[0]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

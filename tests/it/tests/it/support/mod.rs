@@ -7,6 +7,7 @@ mod dice;
 pub mod folder;
 pub mod minio;
 mod people;
+pub mod pin_blocks;
 mod small_disk;
 mod world;
 

@@ -1,26 +1,32 @@
-//! A folder with one file per block. The layout is in `docs/format/pins.md`.
+//! A folder with one file per loose block or pack. The layout is in `docs/format/pins.md`.
 //!
-//! Blocks are staged, synced in groups, and then renamed. A file with a block's name is therefore
+//! Files are staged, synced in groups, and then renamed. A file with its final name is therefore
 //! complete even after a power loss, and later runs need not read it.
 
+use super::packed::PackStore;
 use super::{Committed, Namespace, TOP, Target, invalid, unavailable};
 use rhizome_api::ApiError;
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid};
 use rhizome_directory::sync_paths;
 use rhizome_node::api_error;
-use std::collections::BTreeSet;
+use rhizome_pin::PackName;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use tokio::sync::Mutex;
 use tokio::task::{block_in_place, spawn_blocking};
 
 /// A group ends at either limit. An interrupted run writes its last group again.
-const GROUP_BLOCKS: usize = 8192;
+const GROUP_FILES: usize = 8192;
 const GROUP_BYTES: usize = 256 << 20;
 
 /// `ERROR_CRC`, or `EIO`.
 const BAD_SECTOR: i32 = if cfg!(windows) { 23 } else { 5 };
+
+/// The unit in which a disk refuses to read.
+const SECTOR_BYTES: usize = 4096;
 
 pub(super) struct Folder {
     address: PathBuf,
@@ -29,10 +35,11 @@ pub(super) struct Folder {
     group: Mutex<Group>,
 }
 
-/// The staged blocks.
+/// The staged files.
 #[derive(Default)]
 struct Group {
-    cids: BTreeSet<Cid>,
+    /// The final path of each.
+    paths: BTreeSet<PathBuf>,
     bytes: usize,
 }
 
@@ -93,27 +100,35 @@ impl Folder {
         self.owner.join(self.namespace.block_path(cid))
     }
 
-    fn stage(&self, group: &mut Group, block: &Block) -> io::Result<()> {
-        if group.cids.is_empty() {
+    fn pack(&self, name: PackName) -> PathBuf {
+        self.owner.join(self.namespace.pack_path(name))
+    }
+
+    fn staged(&self, path: &Path) -> PathBuf {
+        self.staging().join(path.file_name().unwrap_or_default())
+    }
+
+    fn stage(&self, group: &mut Group, path: PathBuf, bytes: &[u8]) -> io::Result<()> {
+        if group.paths.is_empty() {
             or_absent(fs::remove_dir_all(self.staging()))?;
             create_dirs(&[self.owner.clone(), self.device(), self.staging()])?;
         }
-        fs::write(self.staging().join(block.cid.to_string()), &block.bytes)?;
-        group.cids.insert(block.cid);
-        group.bytes += block.bytes.len();
-        let is_full = group.cids.len() >= GROUP_BLOCKS || group.bytes >= GROUP_BYTES;
+        fs::write(self.staged(&path), bytes)?;
+        group.paths.insert(path);
+        group.bytes += bytes.len();
+        let is_full = group.paths.len() >= GROUP_FILES || group.bytes >= GROUP_BYTES;
         if is_full { self.publish(group) } else { Ok(()) }
     }
 
-    /// Makes the staged blocks durable under their final names.
+    /// Makes the staged files durable under their final names.
     fn publish(&self, group: &mut Group) -> io::Result<()> {
-        let (cids, staging) = (std::mem::take(group).cids, self.staging());
-        let staged: Vec<_> = cids.iter().map(|cid| staging.join(cid.to_string())).collect();
+        let paths = std::mem::take(group).paths;
+        let staged: Vec<_> = paths.iter().map(|path| self.staged(path)).collect();
         sync_paths(&self.owner, &staged)?;
-        let shards: BTreeSet<u8> = cids.iter().map(|cid| cid.digest()[0]).collect();
-        let mut changed: Vec<_> = shards.into_iter().map(|byte| self.shard(byte)).collect();
+        let folders: BTreeSet<&Path> = paths.iter().filter_map(|path| path.parent()).collect();
+        let mut changed: Vec<_> = folders.into_iter().map(Path::to_owned).collect();
         create_dirs(&changed)?;
-        staged.iter().zip(cids).try_for_each(|(from, cid)| fs::rename(from, self.block(cid)))?;
+        staged.iter().zip(&paths).try_for_each(|(from, to)| fs::rename(from, to))?;
         changed.push(self.device());
         sync_paths(&self.owner, &changed)
     }
@@ -166,7 +181,8 @@ impl Target for Folder {
 
     async fn put(&self, blocks: Vec<Block>) -> Result<(), ApiError> {
         let mut group = self.group.lock().await;
-        self.blocking(|| blocks.iter().try_for_each(|block| self.stage(&mut group, block)))
+        let stage = |block: &Block| self.stage(&mut group, self.block(block.cid), &block.bytes);
+        self.blocking(|| blocks.iter().try_for_each(stage))
     }
 
     async fn commit(&self, root: Cid) -> Result<(), ApiError> {
@@ -199,6 +215,65 @@ impl Target for Folder {
             })
         })
     }
+}
+
+#[async_trait::async_trait]
+impl PackStore for Folder {
+    async fn packs(&self) -> Result<BTreeMap<PackName, usize>, ApiError> {
+        self.blocking(|| {
+            let (folder, mut packs) = (self.owner.join(self.namespace.packs_path()), Vec::new());
+            for name in names(&folder)?.iter().filter_map(|name| PackName::parse(name)) {
+                let found = or_absent(fs::metadata(self.pack(name)).map(Some))?;
+                let bytes = found.filter(fs::Metadata::is_file).map(|it| it.len());
+                packs.extend(bytes.and_then(|bytes| Some((name, usize::try_from(bytes).ok()?))));
+            }
+            Ok(packs.into_iter().collect())
+        })
+    }
+
+    async fn read_pack(
+        &self,
+        name: PackName,
+        range: Range<usize>,
+    ) -> Result<Option<Vec<u8>>, ApiError> {
+        let path = self.pack(name);
+        let read = spawn_blocking(move || read_range(&mut fs::File::open(path)?, range));
+        match read.await.map_err(|error| api_error::internal(&error))? {
+            Ok(bytes) => Ok(Some(bytes)),
+            Err(error) => self.blocking(|| or_absent(Err(error))),
+        }
+    }
+
+    async fn put_pack(&self, name: PackName, bytes: Vec<u8>) -> Result<(), ApiError> {
+        let mut group = self.group.lock().await;
+        self.blocking(|| self.stage(&mut group, self.pack(name), &bytes))
+    }
+
+    async fn flush(&self) -> Result<(), ApiError> {
+        let mut group = self.group.lock().await;
+        self.blocking(|| self.publish(&mut group))
+    }
+
+    async fn delete_packs(&self, names: &[PackName]) -> Result<(), ApiError> {
+        self.blocking(|| names.iter().try_for_each(|it| or_absent(fs::remove_file(self.pack(*it)))))
+    }
+}
+
+/// Reads bad sectors as zeros, so that only the blocks in them count as corrupt.
+fn read_range(file: &mut fs::File, range: Range<usize>) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::with_capacity(range.len());
+    file.seek(SeekFrom::Start(range.start as u64))?;
+    while let Err(error) =
+        Read::by_ref(file).take((range.len() - bytes.len()) as u64).read_to_end(&mut bytes)
+    {
+        if error.raw_os_error() != Some(BAD_SECTOR) {
+            return Err(error);
+        }
+        let next = (range.start + bytes.len() + 1).next_multiple_of(SECTOR_BYTES).min(range.end);
+        bytes.resize(next - range.start, 0);
+        file.seek(SeekFrom::Start(next as u64))?;
+    }
+    Ok(bytes)
 }
 
 /// Creates no parents, so it fails on the mount point of an unplugged disk.

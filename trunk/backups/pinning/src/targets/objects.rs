@@ -1,5 +1,7 @@
-//! An S3 bucket, with one object per block. The layout is in `docs/format/pins.md`.
+//! An S3 bucket, with one object per loose block or pack.
+//! The layout is in `docs/format/pins.md`.
 
+use super::packed::PackStore;
 use super::{Committed, Namespace, REQUESTS_MAX, TOP, Target, invalid, unavailable};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use rhizome_api::pin::PinLocation;
@@ -9,7 +11,9 @@ use rhizome_bucket::object_store::path::Path as Key;
 use rhizome_bucket::object_store::{Error, ObjectStore, ObjectStoreExt};
 use rhizome_bucket::{Credentials, S3Config, is_absent};
 use rhizome_net::http::root_cause;
-use std::collections::BTreeSet;
+use rhizome_pin::PackName;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::sync::Arc;
 
 pub(super) struct Objects {
@@ -44,6 +48,10 @@ impl Objects {
 
     fn block_key(&self, cid: Cid) -> Key {
         self.key(&self.namespace.block_path(cid))
+    }
+
+    fn pack_key(&self, name: PackName) -> Key {
+        self.key(&self.namespace.pack_path(name))
     }
 
     async fn write(&self, key: Key, bytes: Vec<u8>) -> Result<(), ApiError> {
@@ -109,5 +117,44 @@ impl Target for Objects {
         self.delete(expired.iter().map(|it| self.root_key(it.root)).collect()).await?;
         let stored = self.list().await?.unwrap_or_default();
         self.delete(stored.difference(live).map(|cid| self.block_key(*cid)).collect()).await
+    }
+}
+
+#[async_trait::async_trait]
+impl PackStore for Objects {
+    async fn packs(&self) -> Result<BTreeMap<PackName, usize>, ApiError> {
+        let folder = self.key(&self.namespace.packs_path());
+        let list = self.store.list_with_delimiter(Some(&folder)).await;
+        let objects = list.map_err(|error| self.failed(&error))?.objects;
+        let packs = objects.iter().filter_map(|object| {
+            Some((PackName::parse(object.location.filename()?)?, object.size.try_into().ok()?))
+        });
+        Ok(packs.collect())
+    }
+
+    async fn read_pack(
+        &self,
+        name: PackName,
+        range: Range<usize>,
+    ) -> Result<Option<Vec<u8>>, ApiError> {
+        let range = range.start as u64..range.end as u64;
+        match self.store.get_range(&self.pack_key(name), range).await {
+            Ok(bytes) => Ok(Some(bytes.into())),
+            Err(error) if is_absent(&error) => Ok(None),
+            Err(error) => Err(self.failed(&error)),
+        }
+    }
+
+    async fn put_pack(&self, name: PackName, bytes: Vec<u8>) -> Result<(), ApiError> {
+        self.write(self.pack_key(name), bytes).await
+    }
+
+    /// An object is durable when its upload succeeds.
+    async fn flush(&self) -> Result<(), ApiError> {
+        Ok(())
+    }
+
+    async fn delete_packs(&self, names: &[PackName]) -> Result<(), ApiError> {
+        self.delete(names.iter().map(|name| self.pack_key(*name)).collect()).await
     }
 }
