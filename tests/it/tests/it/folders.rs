@@ -18,6 +18,7 @@ mod losses;
 mod modes;
 mod notes;
 mod old_copies;
+mod pin_packs;
 mod recovery;
 mod replicas;
 mod selection;

@@ -615,7 +615,7 @@ async fn a_rehearsal_takes_no_words_of_a_neighbour_at_the_same_host() {
     neighbour.start().await;
     neighbour.create("Ben", DeviceKind::Laptop).await;
     add_peer(&neighbour, &cloud).await;
-    let rehearsal = neighbour.stream::<RecoveryTest>(&RehearsalRequest { words }).await;
+    let rehearsal = neighbour.stream::<RecoveryTest>(&RehearsalRequest { words, pin: None }).await;
     assert_eq!(rehearsal.finish(|_| {}).await.unwrap_err().id, Problem::KIT_OTHER.id);
 }
 

@@ -190,7 +190,7 @@ async fn an_away_phone_catches_up_from_a_new_hosts_checkpoint() {
     add_peer(&phone, &other).await;
     phone.hears("notes/late").await;
     phone.commit("notes/back", json!({})).await;
-    let test = phone.stream::<RecoveryTest>(&TestRequest { words: Some(words) }).await;
+    let test = phone.stream::<RecoveryTest>(&TestRequest { words: Some(words), pin: None }).await;
     test.finish(|_| {}).await.unwrap();
 }
 
@@ -221,7 +221,7 @@ async fn a_reform_that_a_cloud_peer_could_not_follow_is_refused_and_never_called
     );
     phone.ask::<ClusterReform>(&ReformRequest { anyway: true, ..by_the_phone(&words) }).await;
     is_told(&phone, "cloud has not followed the reform").await;
-    let test = phone.stream::<RecoveryTest>(&TestRequest { words: Some(words) }).await;
+    let test = phone.stream::<RecoveryTest>(&TestRequest { words: Some(words), pin: None }).await;
     assert_eq!(test.finish(|_| {}).await.unwrap_err().id, Problem::PRECONDITION.id);
 }
 

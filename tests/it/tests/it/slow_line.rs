@@ -147,7 +147,7 @@ async fn a_checkpoint_is_waited_for_as_long_as_it_arrives() {
     laptop.settle(Durability::Pinned).await;
     let words = laptop.ask::<RecoveryKit>(&Empty {}).await.words;
     cloud.cable.rate(BYTES_PER_SECOND / 2);
-    let request = TestRequest { words: Some(words) };
+    let request = TestRequest { words: Some(words), pin: None };
     laptop.stream::<RecoveryTest>(&request).await.finish(|_| {}).await.unwrap();
 }
 

@@ -35,6 +35,7 @@ mod write;
 pub use blocks::SetReader;
 pub use dag::Contents;
 pub use live::LiveBackup;
+pub use recovery::{Drill, PinTester, Referenced, SAMPLE_BYTES};
 pub use spaces::{Plan, in_space, mark_absent, misses};
 pub use write::write_error;
 

@@ -10,6 +10,7 @@
 //! - `restore`: bringing everything back
 //! - `rehearsal`: trying that, which changes nothing
 //! - `backup_check`: the same for a file
+//! - `pin_check`: the same for a pin
 //! - `folder`: where it is brought, and whether an earlier attempt can go on there
 //! - `source`: the encrypted copy that is read, at a cloud peer or in a file
 //! - `copies`: what copies say of the identity, and what they say together
@@ -36,6 +37,7 @@ mod guided;
 mod isolation;
 mod lost_devices;
 mod partial;
+mod pin_check;
 mod rehearsal;
 mod restore;
 mod source;
@@ -45,7 +47,8 @@ mod spaces;
 
 pub(crate) use checkpoint::Came;
 pub(crate) use copies::replay_control;
-pub use rehearsal::test;
+pub use pin_check::{Drill, PinTester, Referenced};
+pub use rehearsal::{SAMPLE_BYTES, test};
 pub use restore::restore;
 pub use space::restore_space;
 pub(crate) use space_check::check_spaces;

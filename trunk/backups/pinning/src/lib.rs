@@ -7,11 +7,13 @@
 //! - `history`, `choice`: the backups at a target, and which one a restore takes
 //! - `methods`, `export`: the local API
 //! - `source`, `repair`: giving a running pod what only its pins have
+//! - `drill`: the recovery test of a pin
 //! - `reader`: reading single files from a target, without a pod
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns HTTP clients, files and timers")]
 
 mod audit;
 mod choice;
+mod drill;
 mod export;
 mod head;
 mod history;
@@ -35,6 +37,7 @@ pub fn register(features: &mut Features, options: &PodOptions) {
     schedule::register(features, options);
     features.add_state(source::OpenTargets::default());
     features.add_state(repair::Unfound::default());
+    features.add_state(rhizome_backup::PinTester(drill::test));
     rhizome_node::add_methods! { features;
         stream PinAdd => methods::add;
         bare PinList => methods::list;

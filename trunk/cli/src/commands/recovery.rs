@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::progress::Progress;
 use crate::{parse, prompt, render};
 use clap::{ArgGroup, Args, Subcommand};
-use rhizome_api::backup::HoldingReport;
+use rhizome_api::backup::{HoldingReport, HoldingState};
 use rhizome_api::device::Device;
 use rhizome_api::recovery::{
     ConfirmRequest, KitAnswer, KitWord, RestoreAnswer, RestoreEvent, RestoreRequest, TestAnswer,
@@ -56,6 +56,9 @@ pub(crate) struct KitArgs {
 /// Flags of `recovery test`.
 #[derive(Args, Debug)]
 pub(crate) struct TestArgs {
+    /// Test this pin [default: the cloud peers, else the scheduled backup, else the newest pin].
+    #[arg(long, value_name = "NAME")]
+    pin: Option<String>,
     /// Read the recovery words from a file, or - for standard input [default: prompt if needed].
     #[arg(long, value_name = "FILE")]
     words_file: Option<PathBuf>,
@@ -218,10 +221,11 @@ async fn rehearse(args: TestArgs, context: &Context) -> Result<Exit, ApiError> {
         None => None,
     };
     let given = words.is_some();
-    let answer = match run_test(&client, TestRequest { words }, context).await {
+    let request = |words| TestRequest { words, pin: args.pin.clone() };
+    let answer = match run_test(&client, request(words), context).await {
         Err(error) if error.id == Problem::KIT_WIPED.id && !given && context.may_ask() => {
             let words = Some(typed(None).await?);
-            run_test(&client, TestRequest { words }, context).await?
+            run_test(&client, request(words), context).await?
         }
         other => other?,
     };
@@ -229,6 +233,18 @@ async fn rehearse(args: TestArgs, context: &Context) -> Result<Exit, ApiError> {
         context.print(&render::recovery::tested(&answer, &context.data));
     }
     let attachments = answer.attachments.unwrap_or_default();
+    if let Some(name) = &answer.pin {
+        let is_damaged = |it: &HoldingReport| it.state == HoldingState::Damaged;
+        if !answer.complete || attachments.damaged > 0 || answer.holdings.iter().any(is_damaged) {
+            context.next_steps(&[(&format!("rhizome pin verify {name}"), "repair the pin")]);
+            return Ok(Exit::Damaged);
+        }
+        if answer.lacking + attachments.lacking > 0 {
+            let why = "back up the latest changes";
+            context.next_steps(&[(&format!("rhizome pin sync {name}"), why)]);
+            return Ok(Exit::Partial);
+        }
+    }
     if attachments.damaged > 0 {
         let why = "retry in a minute, after your devices have repaired the host's copy";
         let lasting = "if it fails again: name the synced files that are affected, and the remedy";

@@ -56,7 +56,11 @@ pub(crate) fn confirmed(answer: &ConfirmAnswer, look: &Look) -> String {
 pub(crate) fn tested(answer: &TestAnswer, look: &Look) -> String {
     let (came, here) = (count(answer.documents), count(answer.documents_here));
     let from = clean_line(&answer.from);
-    let source = if std::path::Path::new(&answer.from).is_absolute() { "backup" } else { "peer" };
+    let source = match answer.pin {
+        Some(_) => "pin",
+        None if std::path::Path::new(&answer.from).is_absolute() => "backup",
+        None => "peer",
+    };
     let took = span(answer.took_ms);
     let mut out = match answer.complete {
         true if answer.documents == 1 => {
@@ -72,7 +76,7 @@ pub(crate) fn tested(answer: &TestAnswer, look: &Look) -> String {
         let of = counted(kept + lacking, "attachment", "attachments");
         let cross = look.paint(Tone::Bad, "✘");
         if damaged > 0 {
-            out += &format!("{cross} {} of {of} damaged on the peer.\n", count(damaged));
+            out += &format!("{cross} {} of {of} damaged on the {source}.\n", count(damaged));
         } else if asked > 0 {
             out += &done(&format!("Verified {} of {of}.", count(asked)), look);
         }

@@ -256,8 +256,11 @@ impl Features {
     }
 
     pub(crate) fn state<T: Any>(&self) -> &T {
-        let found = self.states.iter().find_map(|state| state.downcast_ref());
-        found.unwrap_or_else(|| panic!("{} is not registered", type_name::<T>()))
+        self.find_state().unwrap_or_else(|| panic!("{} is not registered", type_name::<T>()))
+    }
+
+    pub(crate) fn find_state<T: Any>(&self) -> Option<&T> {
+        self.states.iter().find_map(|state| state.downcast_ref())
     }
 
     pub(crate) fn protocol_names(&self) -> impl Iterator<Item = &'static str> {

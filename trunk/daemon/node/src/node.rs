@@ -317,6 +317,12 @@ impl Node {
         self.inner.features.state()
     }
 
+    /// Like [`Self::state`], for the state of a feature that a build may lack.
+    #[must_use]
+    pub fn find_state<T: Any>(&self) -> Option<&T> {
+        self.inner.features.find_state()
+    }
+
     /// The registered hooks, in registration order.
     pub fn hooks(&self) -> std::slice::Iter<'_, Box<dyn IdentityHook>> {
         self.inner.features.hooks().iter()

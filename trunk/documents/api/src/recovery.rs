@@ -58,6 +58,10 @@ pub struct TestRequest {
     /// The words; needed once the kit was confirmed.
     #[serde(default)]
     pub words: Option<Secret>,
+    /// Tests only the pin with this name. By default, the newest pin is tested if there is neither
+    /// a cloud peer nor a scheduled backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pin: Option<String>,
 }
 
 /// Recovery test progress.
@@ -77,8 +81,11 @@ pub struct TestAnswer {
     pub documents: u64,
     /// Number of documents on this device, including those newer than the checkpoint.
     pub documents_here: u64,
-    /// The source of the restored data: a peer address, or the absolute path of a backup.
+    /// The source of the restored data: a peer or pin address, or the absolute path of a backup.
     pub from: String,
+    /// The name of the pin, if the source is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pin: Option<String>,
     /// Duration, in milliseconds.
     pub took_ms: u64,
     /// Number of order entries after the checkpoint; an entry can cover many changes. A restore

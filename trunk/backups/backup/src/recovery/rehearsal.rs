@@ -4,7 +4,7 @@ use super::backup_check::check_backup;
 use super::checkpoint::read_checkpoint;
 use super::copies::Found;
 use super::source::Source;
-use super::{kit_keys, space_check};
+use super::{Drill, kit_keys, space_check};
 use crate::{schedule, unconfirmed};
 use rhizome_api::recovery::{TestAnswer, TestEvent, TestRequest, TestedAttachments, TestedPeer};
 use rhizome_api::{ApiError, Problem};
@@ -28,7 +28,7 @@ use tokio::sync::mpsc;
 use tokio::task::block_in_place;
 
 /// No other attachment is read once so many bytes of them were: the line may be slow, or dear.
-const ATTACHMENT_BYTES: usize = 256 << 20;
+pub const SAMPLE_BYTES: usize = 256 << 20;
 
 /// How long a host that has just answered is given to say what it holds.
 const HELLO_WAIT: Duration = Duration::from_secs(5);
@@ -40,7 +40,7 @@ const UPLOAD_TIMEOUT: Duration = Duration::from_secs(30);
 const LOOK_PAUSE: Duration = Duration::from_millis(100);
 
 /// Rehearses a recovery: reads the newest checkpoint, and attachments, with the kit, from each
-/// host.
+/// host, or from a scheduled backup or a pin.
 pub async fn test(
     caller: &Caller,
     request: TestRequest,
@@ -60,6 +60,14 @@ pub async fn test(
         return Err(ApiError::new(Problem::KIT_OTHER, message).hint("rhizome identity list"));
     }
     let node = caller.node();
+    let has_no_file = schedule::of(node, &identity)
+        .is_ok_and(|schedule| schedule.is_none_or(|it| it.files.is_empty()));
+    if request.pin.is_some() || (has_no_file && hosts::known(&identity).await?.is_empty()) {
+        let drill = Drill { node, identity: &identity, kit: &kit, events: &events };
+        if let Some(answer) = drill.test_pin(request.pin.as_deref()).await? {
+            return Ok(answer);
+        }
+    }
     let answer = test_identity(node, &identity, &kit, &events).await?;
     // An unreadable schedule only makes more spaces fail the test.
     let backup = schedule::of(node, &identity).ok().flatten().and_then(|mut it| it.files.pop());
@@ -178,17 +186,27 @@ async fn test_backup(
     kit: &RecoveryKit,
     events: &mpsc::Sender<TestEvent>,
 ) -> Result<TestAnswer, ApiError> {
-    let started = Instant::now();
     let file =
         schedule::of(node, identity)?.and_then(|mut it| it.files.pop()).ok_or_else(|| {
             ApiError::new(
                 Problem::PEER_UNREACHABLE,
-                "no cloud peer or scheduled backup to test with",
+                "no cloud peer, scheduled backup or pin to test with",
             )
             .hint("rhizome peer add ADDRESS, or rhizome backup schedule FOLDER")
         })?;
+    Ok(test_file(identity, kit, Path::new(&file.path), events).await?.0)
+}
+
+/// Reads a backup file with the kit, and compares it with the identity.
+pub(super) async fn test_file(
+    identity: &Identity,
+    kit: &RecoveryKit,
+    path: &Path,
+    events: &mpsc::Sender<TestEvent>,
+) -> Result<(TestAnswer, Found), ApiError> {
+    let started = Instant::now();
     let mut tell = |progress| drop(events.try_send(TestEvent::Progress(progress)));
-    let (read, found) = check_backup(Path::new(&file.path), kit, true, &mut tell).await?;
+    let (read, found) = check_backup(path, kit, true, &mut tell).await?;
     note_words(identity)?;
     let facts = Facts::of(identity).await?;
     let lacks = |log: &LogStatus| {
@@ -198,11 +216,11 @@ async fn test_backup(
     let here = block_in_place(|| Totals::of(identity, &facts))?;
     let lacking = read.attachments_missing;
     let kept = here.attachments().saturating_sub(lacking);
-    Ok(TestAnswer {
+    let answer = TestAnswer {
         complete: read.documents_missing + read.records_missing == 0,
         documents: read.documents,
         documents_here: here.documents,
-        from: file.path,
+        from: path.display().to_string(),
         took_ms: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
         lacking: facts.status.logs.iter().filter_map(lacks).sum(),
         attachments: (lacking > 0).then(|| TestedAttachments {
@@ -211,7 +229,8 @@ async fn test_backup(
             ..Default::default()
         }),
         ..TestAnswer::default()
-    })
+    };
+    Ok((answer, found))
 }
 
 /// Notes on a device without the kit that the person has its words.
@@ -306,7 +325,7 @@ async fn read_attachments(
         }
         tested.asked += 1;
         tested.damaged += u64::from(!is_whole);
-        if bytes >= ATTACHMENT_BYTES {
+        if bytes >= SAMPLE_BYTES {
             break;
         }
     }

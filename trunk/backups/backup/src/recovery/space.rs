@@ -10,7 +10,7 @@ use rhizome_api::backup::{HoldingReport, HoldingState};
 use rhizome_api::recovery::MassDeletion;
 use rhizome_api::space::{RestoreRequest, SpaceInfo};
 use rhizome_api::{ApiError, Problem};
-use rhizome_block::Block;
+use rhizome_block::{Block, Cid};
 use rhizome_cluster::Certificate;
 use rhizome_engine::Checkpoint;
 use rhizome_home::blocking::block_in_place;
@@ -21,6 +21,7 @@ use rhizome_node::{Caller, Identity};
 use rhizome_replica::{Base, Manifest, ReplicaKeys};
 use rhizome_sharing::restore::{SpaceSource, member_keys, restore};
 use serde_bytes::ByteBuf;
+use std::collections::BTreeSet;
 use std::path::Path;
 
 /// An open backup of a space.
@@ -91,12 +92,10 @@ impl SpaceBackup {
 
     /// Reads the whole file, and adds the result to `report`.
     pub(super) async fn verify(&mut self, report: &mut HoldingReport) -> Result<(), ApiError> {
-        let came = self.read(None).await?;
+        let attachments = self.verify_documents(report).await?;
         let intact = self.source.read_attachments(None).await?;
         block_in_place(|| self.source.read_spares());
-        report.documents = came.documents;
-        mark_absent(report, came.missing, "document");
-        mark_absent(report, came.attachments.difference(&intact).count() as u64, "attachment");
+        mark_absent(report, attachments.difference(&intact).count() as u64, "attachment");
         self.report_damage(report);
         if self.source.is_damaged() {
             report.state = HoldingState::Damaged;
@@ -106,6 +105,17 @@ impl SpaceBackup {
 
     pub(super) const fn source(&self) -> &Source {
         &self.source
+    }
+
+    /// Reads only the documents. Returns the first block of each attachment that they refer to.
+    pub(super) async fn verify_documents(
+        &mut self,
+        report: &mut HoldingReport,
+    ) -> Result<BTreeSet<Cid>, ApiError> {
+        let came = self.read(None).await?;
+        report.documents = came.documents;
+        mark_absent(report, came.missing, "document");
+        Ok(came.attachments)
     }
 
     pub(super) fn report_damage(&self, report: &mut HoldingReport) {

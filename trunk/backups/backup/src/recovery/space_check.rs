@@ -1,7 +1,7 @@
 //! Checks that spaces can be restored: from a backup's files, or from their voters.
 
 use super::source::Source;
-use super::{SpaceBackup, kit_keys};
+use super::{Referenced, SpaceBackup, kit_keys, pin_check};
 use crate::listing::{self, Listed};
 use crate::{mark_absent, spaces};
 use futures_util::future::join_all;
@@ -75,6 +75,49 @@ pub(super) async fn rehearse(
         }
     }
     Ok(reports)
+}
+
+/// Tests each current holding with a pinned backup at `path`, which has no attachments. Those
+/// that backups do not cover are tested with their voters.
+pub(super) async fn check_pinned(
+    node: &Node,
+    identity: &Arc<Identity>,
+    path: &Path,
+    listing: &[Listed],
+) -> Result<(Vec<HoldingReport>, Referenced), ApiError> {
+    let (mut reports, mut referenced) = (Vec::new(), Referenced::new());
+    for (listed, holding) in spaces::outside(node, identity).await? {
+        if !listed.is_space() || listed.is_excluded() {
+            reports.push(probe(node, identity, &listed, &holding).await);
+            continue;
+        }
+        let mut report = listed.report(HoldingState::Included);
+        let verified = async {
+            // The keys come from the pin, as they do in a restore.
+            let pinned = listing.iter().find(|it| it.is_space() && it.id() == listed.id());
+            let Some(mut file) = pinned.map_or(Ok(None), |it| open(path, it, true))? else {
+                report = listed.absent("the pin does not have it");
+                return Ok(());
+            };
+            let mut attachments = file.verify_documents(&mut report).await?;
+            if let Some(space) = holding.replica() {
+                mark_absent(&mut report, file.lag(space).await?, "later change");
+                attachments = pin_check::attachments(space).await?;
+            }
+            referenced.insert(listed.id().to_owned(), attachments);
+            Ok::<_, ApiError>(())
+        };
+        if let Err(error) = verified.await {
+            report.mark(HoldingState::Damaged, with_causes(&error));
+        }
+        reports.push(report);
+    }
+    for folder in listing.iter().filter(|it| it.is_unsaved_folder()) {
+        if reports.iter().all(|report| report.id != folder.id()) {
+            reports.push(folder.absent(UNSAVED));
+        }
+    }
+    Ok((reports, referenced))
 }
 
 async fn probe(
