@@ -4,10 +4,11 @@
 //! bytes arrive. What the bytes mean is decided above.
 
 use crate::link::LinkError;
-use crate::meter::{Pacer, Usage};
+use crate::meter::{Meter, Pacer, Usage};
 use bytes::{Bytes, BytesMut};
 use quinn::{ReadError, VarInt, WriteError};
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 /// Most bytes of a frame: a block of 2 MiB with its neighbours fits, and one peer that claims more
 /// cannot make us hold more than the window of a link.
@@ -113,6 +114,11 @@ impl FrameSender {
         Self { stream, pieces: VecDeque::new(), pacer }
     }
 
+    /// Also paces this stream by `meter`, which is charged for the bytes that are sent.
+    pub fn set_meter(&mut self, meter: Arc<dyn Meter>) {
+        self.pacer.set_stream_meter(meter);
+    }
+
     /// Sends one frame.
     pub async fn send(&mut self, frame: &[u8]) -> Result<(), FrameError> {
         self.send_many(&[frame]).await
@@ -152,8 +158,8 @@ impl FrameSender {
     pub async fn flush(&mut self) -> Result<(), FrameError> {
         while !self.pieces.is_empty() {
             self.pacer.ready().await;
-            let count = if self.pacer.is_metered() {
-                self.split_first_piece();
+            let count = if let Some(bytes) = self.pacer.slice_bytes() {
+                self.split_first_piece(bytes);
                 1
             } else {
                 self.pieces.len()
@@ -169,10 +175,10 @@ impl FrameSender {
         Ok(())
     }
 
-    /// Limits the first piece to one chunk, so that a paced stream makes many short pauses.
-    fn split_first_piece(&mut self) {
-        if let Some(first) = self.pieces.front_mut().filter(|first| first.len() > CHUNK_BYTES) {
-            let chunk = first.split_to(CHUNK_BYTES);
+    /// Limits the first piece to `bytes`, so that a paced stream makes many short pauses.
+    fn split_first_piece(&mut self, bytes: usize) {
+        if let Some(first) = self.pieces.front_mut().filter(|first| first.len() > bytes) {
+            let chunk = first.split_to(bytes);
             self.pieces.push_front(chunk);
         }
     }
@@ -213,6 +219,11 @@ pub struct FrameReceiver {
 impl FrameReceiver {
     pub(crate) fn new(stream: quinn::RecvStream, pacer: Pacer) -> Self {
         Self { stream, cutter: Cutter::default(), pacer }
+    }
+
+    /// Also paces this stream by `meter`, which is charged for the bytes that are received.
+    pub fn set_meter(&mut self, meter: Arc<dyn Meter>) {
+        self.pacer.set_stream_meter(meter);
     }
 
     /// The next frame, or `None` once the peer finished. May be dropped while it waits; nothing is

@@ -34,7 +34,7 @@ pub use frame::cut;
 pub use frame::{FRAME_BYTES_MAX, FrameError, FrameReceiver, FrameSender};
 pub use lan::{Announcement, Found, Lan, LanError, Sightings};
 pub use link::{Carrier, Link, LinkError};
-pub use meter::{Meter, Pacer, Pause, Usage};
+pub use meter::{Meter, Pacer, Pause, SLICE_BYTES, Usage};
 pub use tls::{ALPN, Expect, KeyRing};
 pub use tunnel::{
     TUNNEL_BUFFER_BYTES, TUNNEL_MESSAGE_BYTES_MAX, TUNNEL_PATH, TunnelError, TunnelUrl,

@@ -7,6 +7,10 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
+/// The bytes that a stream with its own meter sends between two pauses. Streams that share a low
+/// rate take turns by this, and a receiver gives up on one that is silent for long.
+pub const SLICE_BYTES: usize = 16 << 10;
+
 /// Resolves when a stream may continue.
 pub type Pause = Pin<Box<dyn Future<Output = ()> + Send + Sync>>;
 
@@ -40,6 +44,8 @@ impl fmt::Debug for dyn Meter {
 #[derive(Default)]
 pub struct Pacer {
     meter: Option<Arc<dyn Meter>>,
+    /// Applies to this stream only, besides the connection's meter.
+    stream_meter: Option<Arc<dyn Meter>>,
     pauses: Vec<Pause>,
     buffered: usize,
 }
@@ -48,16 +54,26 @@ impl Pacer {
     /// A pacer that reports to `meter`.
     #[must_use]
     pub const fn new(meter: Option<Arc<dyn Meter>>) -> Self {
-        Self { meter, pauses: Vec::new(), buffered: 0 }
+        Self { meter, stream_meter: None, pauses: Vec::new(), buffered: 0 }
     }
 
-    pub(crate) const fn is_metered(&self) -> bool {
-        self.meter.is_some()
+    pub(crate) fn set_stream_meter(&mut self, meter: Arc<dyn Meter>) {
+        self.stream_meter = Some(meter);
+    }
+
+    /// The most bytes to send between two charges, or `None` without a meter.
+    pub(crate) const fn slice_bytes(&self) -> Option<usize> {
+        match (&self.stream_meter, &self.meter) {
+            (Some(_), _) => Some(SLICE_BYTES),
+            (None, Some(_)) => Some(4 * SLICE_BYTES),
+            (None, None) => None,
+        }
     }
 
     /// Records traffic.
     pub fn charge(&mut self, usage: Usage) {
-        self.pauses.extend(self.meter.as_ref().and_then(|meter| meter.charge(usage)));
+        let meters = self.meter.iter().chain(&self.stream_meter);
+        self.pauses.extend(meters.filter_map(|meter| meter.charge(usage)));
     }
 
     /// Reports the size of the incomplete frame.

@@ -8,6 +8,8 @@
 pub(crate) mod edit;
 mod limits;
 
+pub(crate) use limits::Size;
+
 use directories::ProjectDirs;
 use rhizome_api::{ApiError, Problem};
 use serde::{Deserialize, Serialize};
@@ -78,6 +80,10 @@ pub(crate) struct PodConfig {
     pub(crate) lan: Option<bool>,
     /// DNS servers to use instead of the system's.
     pub(crate) dns_servers: Option<Vec<IpAddr>>,
+    /// Bytes per second of file contents and attachments that this pod sends.
+    pub(crate) upload_bandwidth: Option<limits::Bandwidth>,
+    /// Bytes per second of file contents and attachments that this pod receives.
+    pub(crate) download_bandwidth: Option<limits::Bandwidth>,
     /// A tenant's sustained bytes per second, in each direction.
     pub(crate) tenant_bandwidth: Option<limits::Bandwidth>,
     /// A tenant's sustained events and messages per second; 0 is unlimited.
@@ -129,6 +135,8 @@ impl PodConfig {
             host: self.host.or(next.host),
             lan: self.lan.or(next.lan),
             dns_servers: self.dns_servers.or(next.dns_servers),
+            upload_bandwidth: self.upload_bandwidth.or(next.upload_bandwidth),
+            download_bandwidth: self.download_bandwidth.or(next.download_bandwidth),
             tenant_bandwidth: self.tenant_bandwidth.or(next.tenant_bandwidth),
             tenant_rate: self.tenant_rate.or(next.tenant_rate),
             tenant_burst_s: self.tenant_burst_s.or(next.tenant_burst_s),
@@ -196,6 +204,8 @@ impl PodConfig {
             dns_servers: addresses(text("RHIZOME_DNS_SERVERS")?, "RHIZOME_DNS_SERVERS")?,
             host: parsed(text("RHIZOME_HOST")?, "RHIZOME_HOST", "true or false")?,
             lan: parsed(text("RHIZOME_LAN")?, "RHIZOME_LAN", "true or false")?,
+            upload_bandwidth: limits::variable(text, "RHIZOME_UPLOAD_BANDWIDTH")?,
+            download_bandwidth: limits::variable(text, "RHIZOME_DOWNLOAD_BANDWIDTH")?,
             tenant_bandwidth: limits::variable(text, "RHIZOME_TENANT_BANDWIDTH")?,
             tenant_rate: limits::variable(text, "RHIZOME_TENANT_RATE")?,
             tenant_burst_s: limits::variable(text, "RHIZOME_TENANT_BURST_S")?,

@@ -2,6 +2,7 @@
 
 mod absent_host;
 mod backups;
+mod bandwidth;
 pub mod cache;
 mod commands;
 mod conflicts;

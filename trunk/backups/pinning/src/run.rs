@@ -11,6 +11,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_backup::misses;
 use rhizome_block::{Block, Cid};
 use rhizome_home::clock;
+use rhizome_node::limits::Bandwidth;
 use rhizome_node::{Identity, Node};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -33,6 +34,7 @@ pub(crate) async fn run(
     let (mut uploader, mut failed) = (Uploader::new(target, stored, events), Vec::new());
     let folder = Path::new(&entry.location.address);
     let scratch = if folder.is_absolute() { folder } else { node.dir() };
+    uploader.limit = Bandwidth::upload(node).filter(|_| !folder.is_absolute());
     node.save_files(identity.id()).await;
     for _ in 0..ATTEMPTS {
         repair(identity, entry, audit, &mut uploader).await?;

@@ -9,6 +9,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_backup::{LiveBackup, Plan, in_space, mark_absent};
 use rhizome_block::{Block, Cid};
 use rhizome_node::api_error::with_causes;
+use rhizome_node::limits::Bandwidth;
 use rhizome_node::{Identity, Node};
 use rhizome_pin::Batch;
 use std::collections::{BTreeMap, BTreeSet};
@@ -24,11 +25,13 @@ pub(crate) struct Uploader<'a> {
     batch: Batch,
     blocks: u64,
     pub bytes: u64,
+    /// The pod's upload limit, if it applies to the target.
+    pub limit: Option<Arc<Bandwidth>>,
 }
 
 impl<'a> Uploader<'a> {
     pub fn new(target: &'a dyn Target, stored: BTreeSet<Cid>, events: &'a Events) -> Self {
-        Self { target, events, stored, batch: Batch::default(), blocks: 0, bytes: 0 }
+        Self { target, events, stored, batch: Batch::default(), blocks: 0, bytes: 0, limit: None }
     }
 
     /// Adds the identity and its spaces. Returns their head, without a time, and their reports.
@@ -79,7 +82,11 @@ impl<'a> Uploader<'a> {
 
     async fn put(&mut self, blocks: Vec<Block>) -> Result<(), ApiError> {
         self.blocks += blocks.len() as u64;
-        self.bytes += blocks.iter().map(|block| block.bytes.len() as u64).sum::<u64>();
+        let bytes: usize = blocks.iter().map(|block| block.bytes.len()).sum();
+        if let Some(limit) = &self.limit {
+            limit.acquire(bytes).await;
+        }
+        self.bytes += bytes as u64;
         self.target.put(blocks).await?;
         let progress = PinEvent::Uploading { blocks: self.blocks, bytes: self.bytes };
         let _ = self.events.try_send(progress);

@@ -2,7 +2,7 @@
 
 mod system;
 
-use crate::config::PodConfig;
+use crate::config::{PodConfig, Size};
 use crate::context::Context;
 use crate::daemon::is_started_by_hand;
 use crate::format::counted;
@@ -141,6 +141,8 @@ fn settings(config: &PodConfig, context: &Context) -> PodSettings {
     settings.storage_file = config.storage_file.clone();
     settings.node_address = config.node_address.clone();
     settings.limits = config.limits();
+    settings.upload_bandwidth = config.upload_bandwidth.map(Size::bytes);
+    settings.download_bandwidth = config.download_bandwidth.map(Size::bytes);
     settings.app_dir = config.app_dir.clone().or_else(packaged);
     settings.console_url = config.console_url.clone();
     let has_app = settings.installed_app().is_some() || settings.console_url.is_some();

@@ -1,4 +1,4 @@
-//! The settings for a host's rate and memory limits.
+//! The settings for rate and memory limits.
 
 use super::PodConfig;
 use crate::format;
@@ -16,6 +16,12 @@ pub(crate) type HostMemory = Size<{ 1 << 20 }>;
 #[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(try_from = "String", into = "String")]
 pub(crate) struct Size<const MIN: u64>(u64);
+
+impl<const MIN: u64> Size<MIN> {
+    pub(crate) const fn bytes(self) -> u64 {
+        self.0
+    }
+}
 
 impl<const MIN: u64> FromStr for Size<MIN> {
     type Err = String;

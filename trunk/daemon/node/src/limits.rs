@@ -4,17 +4,20 @@
 //! connection. See `docs/decision/hosting.md`.
 //!
 //! - `account`: the budgets of a tenant, an address or the whole host
+//! - `bandwidth`: the owner's limits on block transfers, on any pod
 //! - `connection`: charges one connection to its account
 //! - `contention`: whether another tenant is writing interactively
 //! - `memory`: the memory use of the process
 //! - `notice`: tells devices which limit slows them
 
 mod account;
+mod bandwidth;
 mod connection;
 mod contention;
 mod memory;
 mod notice;
 
+pub use bandwidth::Bandwidth;
 pub use connection::{Metered, admit_message, backlog};
 pub use notice::warnings;
 pub use rhizome_net::{Meter, Pacer, Usage};
@@ -122,6 +125,7 @@ pub(crate) fn register(features: &mut Features, options: &PodOptions) {
     let is_host = options.host || rhizome_home::is_host(&options.dir);
     features.add_state(is_host.then(|| Accounts::new(features.settings.limits.clone())));
     features.add_state(Sessions::default());
+    features.add_state(bandwidth::Limits::of(&features.settings));
     notice::register(features);
 }
 

@@ -34,6 +34,10 @@ pub struct PodSettings {
     pub node_address: Option<String>,
     /// The rate and memory limits of a host.
     pub limits: crate::limits::HostLimits,
+    /// Bytes per second of file contents and attachments that the pod sends; unlimited by default.
+    pub upload_bandwidth: Option<u64>,
+    /// The same for those that it receives.
+    pub download_bandwidth: Option<u64>,
     /// The folder of the phone app, which the `browsers` address serves at `/app/`.
     pub app_dir: Option<PathBuf>,
     /// Where phones load the app instead. That site can read the data of the phones that use it.

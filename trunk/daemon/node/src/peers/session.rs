@@ -181,8 +181,8 @@ pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: boo
             }
             Ok((kind @ (BLOCKS_STREAM | REACH_STREAM), _, receiver)) => {
                 if standing.holds(&identity, device).await {
-                    let (node, identity) = (node.clone(), Arc::clone(&identity));
-                    let read = side_streams::read(node, identity, (device, connection), receiver);
+                    let (identity, from) = (Arc::clone(&identity), (device, connection));
+                    let read = side_streams::read(node.clone(), identity, from, (kind, receiver));
                     let reading = if kind == BLOCKS_STREAM { &mut blocks } else { &mut reach };
                     std::mem::replace(reading, tasks.spawn(read.in_current_span())).abort();
                 }
@@ -303,7 +303,7 @@ async fn begin(
 ) {
     let (device, (outbox, queue)) = (link.peer(), mpsc::channel(OUTBOX_MAX));
     let backlog = limits::backlog(node, identity, connection);
-    let beside = SideStreams::over(link.clone(), identity.tasks(), backlog.clone());
+    let beside = SideStreams::over(node, link.clone(), identity.tasks(), backlog.clone());
     identity.tasks().spawn(write_frames(link.clone(), sender, beside, queue).in_current_span());
     if identity.handle.peer_up(device, connection, outbox, backlog).await.is_ok() {
         let reading = read_frames(node.clone(), Arc::clone(identity), device, connection, receiver);

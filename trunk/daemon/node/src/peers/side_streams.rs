@@ -9,6 +9,7 @@
 use crate::Node;
 use crate::identity::Identity;
 use crate::identity::actor::Backlog;
+use crate::limits::Bandwidth;
 use crate::peers::BLOCKS_STREAM;
 use crate::peers::run_verifier::RunVerifier;
 use crate::peers::session::{OUTBOX_MAX, hear_frame};
@@ -25,20 +26,27 @@ pub(super) struct SideStreams {
     tasks: crate::Tasks,
     /// What waits for this link, where that is counted.
     pub(super) backlog: Option<Backlog>,
+    upload: Option<Arc<Bandwidth>>,
     blocks: Option<mpsc::Sender<Message>>,
     reach: Option<watch::Sender<Message>>,
 }
 
 impl SideStreams {
-    pub(super) const fn over(link: Link, tasks: crate::Tasks, backlog: Option<Backlog>) -> Self {
-        Self { link, tasks, backlog, blocks: None, reach: None }
+    pub(super) fn over(
+        node: &Node,
+        link: Link,
+        tasks: crate::Tasks,
+        backlog: Option<Backlog>,
+    ) -> Self {
+        Self { link, tasks, backlog, upload: Bandwidth::upload(node), blocks: None, reach: None }
     }
 
     /// Never waits. `false`: the other side does not read them, and the session cannot go on.
     pub(super) fn send_blocks(&mut self, blocks: Message) -> bool {
         let outbox = self.blocks.get_or_insert_with(|| {
             let (outbox, queue) = mpsc::channel(OUTBOX_MAX);
-            self.tasks.spawn(write_blocks(self.link.clone(), queue, self.backlog.clone()));
+            let (backlog, upload) = (self.backlog.clone(), self.upload.clone());
+            self.tasks.spawn(write_blocks(self.link.clone(), queue, backlog, upload));
             outbox
         });
         outbox.try_send(blocks).is_ok()
@@ -56,8 +64,16 @@ impl SideStreams {
     }
 }
 
-async fn write_blocks(link: Link, mut queue: mpsc::Receiver<Message>, backlog: Option<Backlog>) {
+async fn write_blocks(
+    link: Link,
+    mut queue: mpsc::Receiver<Message>,
+    backlog: Option<Backlog>,
+    upload: Option<Arc<Bandwidth>>,
+) {
     if let Ok((mut sender, _)) = link.open(BLOCKS_STREAM).await {
+        if let Some(upload) = upload {
+            sender.set_meter(upload);
+        }
         while let Some(blocks) = queue.recv().await
             && write(&mut sender, &blocks).await
         {
@@ -95,8 +111,11 @@ pub(super) async fn read(
     node: Node,
     identity: Arc<Identity>,
     (device, connection): (DeviceId, u64),
-    mut receiver: FrameReceiver,
+    (kind, mut receiver): (u8, FrameReceiver),
 ) {
+    if let Some(download) = Bandwidth::download(&node).filter(|_| kind == BLOCKS_STREAM) {
+        receiver.set_meter(download);
+    }
     let mut verifier = RunVerifier::default();
     while let Ok(Some(frame)) = identity.inflow.receive(&mut receiver).await {
         if !hear_frame(&node, &identity, (device, connection), &mut verifier, &frame).await {
