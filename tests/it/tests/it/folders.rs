@@ -20,6 +20,7 @@ mod modes;
 mod notes;
 mod old_copies;
 mod pin_packs;
+mod private;
 mod recovery;
 mod replicas;
 mod selection;

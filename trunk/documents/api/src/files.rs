@@ -136,6 +136,9 @@ pub struct Page {
     /// Only a pod reports them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost: Vec<String>,
+    /// The ids of the versions that only their owner may access on a disk.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub private: Vec<String>,
 }
 
 /// Looks up one path or one version.

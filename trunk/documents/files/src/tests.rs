@@ -23,6 +23,7 @@ fn version() -> Version {
         sha256: Digest::of(b"hi"),
         mtime_ms: -5,
         executable: true,
+        private: false,
         device: "laptop".to_owned(),
         from_ms: 1_772_373_731_000,
         until_ms: UNTIL_MAX,
@@ -66,6 +67,13 @@ fn the_path_of_expired_versions_does_not_depend_on_their_contents() {
         |it: Version| ExpiredVersion::to_document(FolderId([1; 16]), &[ExpiredVersion::of(&it)]).0;
     assert_eq!(path(version()), path(Version { sha256: Digest([0xee; 32]), ..version() }));
     assert_ne!(path(version()), path(Version { id: VersionId([0xee; 16]), ..version() }));
+}
+
+#[test]
+fn a_private_version_is_read_and_written_unchanged() {
+    let private = Version { private: true, ..version() };
+    let fields = stored("private-version-v1.cbor", document(&private));
+    assert_eq!(Version::from_fields(&"ab".repeat(16), &fields), Ok(private));
 }
 
 #[test]

@@ -52,6 +52,8 @@ pub struct Version {
     pub mtime_ms: i64,
     /// Whether the file is executable.
     pub executable: bool,
+    /// Whether only its owner may access the file or directory.
+    pub private: bool,
     /// The name that the author's device had then. Conflict names use it.
     pub device: String,
     /// When it became current, by its author's clock.
@@ -114,12 +116,15 @@ impl Version {
         put("sha256", self.sha256.to_string().into());
         put("mtime", Value::Int(self.mtime_ms));
         put("executable", self.executable.into());
+        if self.private {
+            put("private", true.into());
+        }
         put("device", self.device.as_str().into());
         fields
     }
 
     /// Reads the document with the id `id`. Unknown fields are ignored, and invalid `mtime`,
-    /// `executable`, `device` and `from` fields fall back to zero values.
+    /// `executable`, `private`, `device` and `from` fields fall back to zero values.
     ///
     /// # Errors
     ///
@@ -154,6 +159,7 @@ impl Version {
             sha256: reader.text("sha256")?.parse().map_err(|_| DecodeError::Field("sha256"))?,
             mtime_ms: reader.int("mtime").unwrap_or_default(),
             executable: kind == Kind::File && reader.flag("executable"),
+            private: kind != Kind::Symlink && reader.flag("private"),
             device: device[..device.floor_char_boundary(DEVICE_BYTES_MAX)].to_owned(),
             from_ms: reader.unsigned("from").unwrap_or_default().min(UNTIL_MAX),
             until_ms: reader.unsigned("until")?.min(UNTIL_MAX),

@@ -17,7 +17,7 @@ use rhizome_folder::{
     Attributes, Disk, DiskError, Displaced, DisplacedId, Expected, Found, Marker, Scanned, Source,
     StageId, Stamp,
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
 use std::fmt;
 use std::io::Read;
@@ -53,6 +53,9 @@ struct Attached {
     displaced: Option<DisplacedFiles>,
     names: Names,
     unsynced: Unsynced,
+    /// The staged files that were asked to be private. The umask may make others look the same.
+    staged_private: BTreeSet<StageId>,
+    creates_private: Option<bool>,
 }
 
 impl Directory {
@@ -319,6 +322,7 @@ impl Disk for Directory {
     ) -> Result<(), DiskError> {
         staging::stage(&self.open()?, id, attributes, contents)?;
         self.attached.unsynced.staged(id);
+        self.attached.staged_private.extend(attributes.private.then_some(id));
         Ok(())
     }
 
@@ -328,7 +332,8 @@ impl Disk for Directory {
         path: &RelPath,
         replaces: Option<Expected>,
     ) -> Result<Found, DiskError> {
-        self.write(|writer| writer.place(id, path, replaces))
+        let is_private = self.attached.staged_private.contains(&id);
+        self.write(|writer| writer.place(id, path, replaces, is_private))
     }
 
     fn is_staged(&mut self, id: StageId) -> Result<bool, DiskError> {
@@ -343,6 +348,7 @@ impl Disk for Directory {
             return Ok(());
         }
         self.attached.unsynced.forget_staged();
+        self.attached.staged_private.clear();
         staging::clear(&self.open()?).map_err(|error| about("empty `.rhizome/tmp`", error))
     }
 
@@ -361,6 +367,23 @@ impl Disk for Directory {
 
     fn create_directory(&mut self, path: &RelPath) -> Result<(), DiskError> {
         self.write(|writer| writer.create_directory(path.as_str()).map(drop))
+    }
+
+    fn create_private_directory(&mut self, path: &RelPath) -> Result<(), DiskError> {
+        self.write(|writer| writer.create_private_directory(path))
+    }
+
+    fn make_private(&mut self, path: &RelPath) -> bool {
+        self.write(|writer| writer.make_private(path)).unwrap_or(false)
+    }
+
+    fn creates_private(&mut self) -> bool {
+        if self.attached.creates_private.is_none() {
+            let probed = self.write(|writer| staging::creates_private(writer.root).map_err(failed));
+            self.attached.creates_private = probed.ok();
+        }
+        // In doubt, a private mode is the user's choice.
+        self.attached.creates_private.unwrap_or(false)
     }
 
     fn remove_directory(&mut self, path: &RelPath) -> Result<(), DiskError> {

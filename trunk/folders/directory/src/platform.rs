@@ -5,10 +5,12 @@
 
 #[cfg(not(unix))]
 pub(crate) use portable::{
-    Dir, copy_permissions, file_status, is_illegal_sequence, set_executable,
+    Dir, copy_permissions, file_status, is_illegal_sequence, make_private, set_executable,
 };
 #[cfg(unix)]
-pub(crate) use unix::{Dir, copy_permissions, file_status, is_illegal_sequence, set_executable};
+pub(crate) use unix::{
+    Dir, copy_permissions, file_status, is_illegal_sequence, make_private, set_executable,
+};
 
 use std::ffi::OsStr;
 use std::io::{self, ErrorKind, Read, Write};
@@ -53,6 +55,11 @@ pub(crate) struct Status {
 impl Status {
     pub(crate) fn is_executable(&self) -> bool {
         self.mode & 0o100 != 0
+    }
+
+    /// Whether its group and others have no permission. The mode of a link means nothing.
+    pub(crate) fn is_private(&self) -> bool {
+        self.kind != Type::Symlink && self.mode.trailing_zeros() >= 6
     }
 
     /// Whether the entry belongs to another file system than `device`.
@@ -356,6 +363,11 @@ mod unix {
         file.set_permissions(Permissions::from_mode(wanted))
     }
 
+    /// Removes all permissions of the group and of others from a file or directory.
+    pub(crate) fn make_private(file: &File) -> io::Result<()> {
+        file.set_permissions(Permissions::from_mode(file.metadata()?.mode() & 0o7700))
+    }
+
     /// Gives `file` the permissions of the file that it replaces, and its owner if possible.
     pub(crate) fn copy_permissions(file: &File, old: &Status) -> io::Result<()> {
         let (user, group) = old.owner;
@@ -539,6 +551,11 @@ mod portable {
 
     /// There is no executable bit.
     pub(crate) fn set_executable(_: &File, _: bool) -> io::Result<()> {
+        Ok(())
+    }
+
+    /// There are no modes.
+    pub(crate) fn make_private(_: &File) -> io::Result<()> {
         Ok(())
     }
 

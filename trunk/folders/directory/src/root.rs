@@ -72,7 +72,8 @@ impl Volume {
             Type::Special => return None,
         };
         let executable = self.has_modes.then_some(kind == Kind::File && status.is_executable());
-        Some(Found { kind, stamp: self.stamp(status), executable })
+        let private = self.has_modes.then_some(status.is_private());
+        Some(Found { kind, stamp: self.stamp(status), executable, private })
     }
 
     /// Whether the entry is a file or link with this stamp.

@@ -39,6 +39,9 @@ pub(crate) fn stage(
     }
     let mut file = area.create_file(&name).map_err(failed)?;
     let written = copy(contents, &mut file, attributes.size).and_then(|()| {
+        if root.volume.has_modes && attributes.private {
+            platform::make_private(&file)?;
+        }
         if root.volume.has_modes && attributes.executable {
             platform::set_executable(&file, true)?;
         }
@@ -78,6 +81,15 @@ fn stage_link(area: &Dir, name: &OsStr, contents: &mut dyn Read) -> Result<(), D
         _ if is_invalid_name(&error) => invalid(),
         _ => failed(error),
     })
+}
+
+/// Whether a new file is private, because of the umask or a default access control list.
+pub(crate) fn creates_private(root: &Root) -> io::Result<bool> {
+    let (area, name) = (root.area(STAGING)?, OsStr::new("mode-probe"));
+    area.discard_file(name)?;
+    let status = platform::file_status(&area.create_file(name)?)?;
+    area.remove_file(name)?;
+    Ok(status.is_private())
 }
 
 pub(crate) fn contains(root: &Root, id: StageId) -> io::Result<bool> {

@@ -93,7 +93,8 @@ impl Fixture {
     ) -> Result<StageId, DiskError> {
         self.last_stage += 1;
         let (id, size) = (StageId(self.last_stage), text.len() as u64);
-        let attributes = Attributes { kind, size, mtime_ms: 1_700_000_000_123, executable };
+        let attributes =
+            Attributes { kind, size, mtime_ms: 1_700_000_000_123, executable, private: false };
         self.disk.stage(id, attributes, &mut text.as_bytes()).map(|()| id)
     }
 

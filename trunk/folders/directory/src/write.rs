@@ -36,6 +36,7 @@ impl Writer<'_> {
         id: StageId,
         path: &RelPath,
         replaces: Option<Expected>,
+        is_private: bool,
     ) -> Result<Found, DiskError> {
         let unavailable = |error| about("open the staged file", error);
         let (area, name) = (self.root.area(STAGING).map_err(unavailable)?, staging::name(id));
@@ -52,6 +53,9 @@ impl Writer<'_> {
         if self.root.volume.has_modes && (staged.kind, old.kind) == (Type::File, Type::File) {
             let file = area.open_file(&name).map_err(unavailable)?;
             platform::copy_permissions(&file, old).map_err(failed)?;
+            if is_private {
+                platform::make_private(&file).map_err(failed)?;
+            }
             platform::set_executable(&file, staged.is_executable()).map_err(failed)?;
         }
         let staged = area.status(&name).map_err(unavailable)?;
@@ -168,6 +172,35 @@ impl Writer<'_> {
             location = location.enter(self.root, name, &entry)?;
         }
         Ok(location)
+    }
+
+    pub(crate) fn create_private_directory(&mut self, path: &RelPath) -> Result<(), DiskError> {
+        match self.vacancy(path) {
+            Ok(parent) => {
+                let created = parent.dir.create_private_dir(path.name().as_ref());
+                created.map_err(|error| self.not_created(&parent, error))?;
+                self.added(&parent, path.name());
+                Ok(())
+            }
+            Err(DiskError::Changed) => {
+                self.create_directory(path.as_str())?;
+                self.make_private(path).map(drop)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns whether the mode changed.
+    pub(crate) fn make_private(&mut self, path: &RelPath) -> Result<bool, DiskError> {
+        let (parent, Entry { name, status }) = self.names.resolve(self.root, path)?;
+        let has_mode = matches!(status.kind, Type::File | Type::Directory);
+        if !self.root.volume.has_modes || !has_mode || status.is_private() {
+            return Ok(false);
+        }
+        let file = parent.dir.open_file(&name).map_err(raced)?;
+        platform::make_private(&file).map_err(failed)?;
+        self.unsynced.changed(&parent);
+        Ok(true)
     }
 
     pub(crate) fn remove_directory(&mut self, path: &RelPath) -> Result<(), DiskError> {

@@ -65,7 +65,8 @@ impl Entry {
 
     /// The file as it was last seen.
     pub fn found(&self) -> Found {
-        Found { kind: self.version.kind, stamp: self.stamp, executable: self.disk_executable }
+        let (kind, executable) = (self.version.kind, self.disk_executable);
+        Found { kind, stamp: self.stamp, executable, private: None }
     }
 
     /// Whether it describes `head`. Racing resolutions can give one id either executable bit.
@@ -75,7 +76,8 @@ impl Entry {
 
     /// Whether a scan shows no change.
     pub fn matches(&self, found: &Found) -> bool {
-        *found == self.found() || self.version.is_directory() && found.kind == Kind::Directory
+        Found { private: None, ..*found } == self.found()
+            || self.version.is_directory() && found.kind == Kind::Directory
     }
 
     /// Like [`Self::matches`], for a file that cannot be read to confirm a change. Its inode and

@@ -165,6 +165,26 @@ pub trait Disk {
     /// [`DiskError::Changed`] if a file or link is in the way.
     fn create_directory(&mut self, path: &RelPath) -> Result<(), DiskError>;
 
+    /// Like [`Disk::create_directory`], but the last directory is private from the start.
+    ///
+    /// # Errors
+    ///
+    /// [`DiskError::Changed`] if a file or link is in the way.
+    fn create_private_directory(&mut self, path: &RelPath) -> Result<(), DiskError> {
+        self.create_directory(path)
+    }
+
+    /// Removes all permissions of the group and of others from a file or directory. Returns whether
+    /// that changed it, which it cannot on a disk without modes, or for another user's file.
+    fn make_private(&mut self, _path: &RelPath) -> bool {
+        false
+    }
+
+    /// Whether every new file is private here, as with a umask of 077.
+    fn creates_private(&mut self) -> bool {
+        false
+    }
+
     /// Removes an empty directory. An absent one is not an error.
     ///
     /// # Errors
@@ -239,6 +259,8 @@ pub struct Found {
     pub stamp: Stamp,
     /// Whether it is executable, or `None` if the file system does not store that.
     pub executable: Option<bool>,
+    /// Whether its group and others have no permission, or `None` if that is unknown.
+    pub private: Option<bool>,
 }
 
 /// One result of a scan.
@@ -281,6 +303,8 @@ pub struct Attributes {
     pub mtime_ms: i64,
     /// Whether to make the file executable, if the file system can.
     pub executable: bool,
+    /// Whether to give its group and others no permission, if the file system can.
+    pub private: bool,
 }
 
 /// The file that a write displaces. The disk records these values with it.

@@ -47,6 +47,8 @@ pub(crate) struct Heads {
     by_file: BTreeSet<(FileId, VersionId)>,
     /// Every version that is part of a contest, and possibly some that no longer are.
     contested: BTreeSet<VersionId>,
+    /// Not part of [`Summary`], because the agreed tree stores that.
+    private: BTreeSet<VersionId>,
 }
 
 impl Heads {
@@ -79,7 +81,17 @@ impl Heads {
         }
         self.by_file.remove(&(head.file, id));
         self.contested.remove(&id);
+        self.private.remove(&id);
         Some((path, head))
+    }
+
+    /// Records that a version that is present is private.
+    pub fn mark_private(&mut self, id: VersionId) {
+        self.private.insert(id);
+    }
+
+    pub fn is_private(&self, id: VersionId) -> bool {
+        self.private.contains(&id)
     }
 
     pub fn paths(&self) -> &BTreeMap<RelPath, Vec<Summary>> {

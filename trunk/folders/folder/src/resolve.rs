@@ -90,6 +90,7 @@ impl Pair {
             parents: vec![lower.id, higher.id],
             path: self.path().clone(),
             executable: self.side(|version| &version.executable).executable,
+            private: lower.private || higher.private,
             ..if contents == Contents::Higher { higher.clone() } else { lower.clone() }
         };
         let mut copy = None;
@@ -102,8 +103,9 @@ impl Pair {
             Contents::Both => {
                 let file = FileId::split_from(higher.id);
                 let path = rhizome_files::conflict_path(self.path(), &higher.device, higher.id);
-                let parents = vec![higher.id];
-                copy = Some(derived(Version { file, parents, path, ..higher.clone() }, now_ms));
+                let (parents, private) = (vec![higher.id], result.private);
+                let version = Version { file, parents, path, private, ..higher.clone() };
+                copy = Some(derived(version, now_ms));
             }
         }
         if copy.is_some() && bases.is_empty() && lower.file != higher.file {
@@ -204,6 +206,7 @@ mod tests {
             // The higher id has the later clock, which must not matter.
             mtime_ms: id.into(),
             executable: false,
+            private: false,
             device: format!("d{id}"),
             from_ms: id.into(),
             until_ms: UNTIL_MAX,

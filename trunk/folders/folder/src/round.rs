@@ -9,6 +9,7 @@ pub(crate) mod displaced;
 mod join;
 mod leave;
 mod newer;
+mod private;
 mod resolve;
 mod save;
 pub(crate) mod scan;

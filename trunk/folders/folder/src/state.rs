@@ -183,6 +183,7 @@ impl State {
         let summary = Summary::of(version);
         if version.is_current()
             && self.trees.heads.get(version.id) == Some((&version.path, summary))
+            && self.trees.heads.is_private(version.id) == version.private
         {
             return;
         }
@@ -197,6 +198,9 @@ impl State {
             self.queue.wake_around(&path);
         }
         self.trees.heads.insert(&path, summary);
+        if version.private {
+            self.trees.heads.mark_private(version.id);
+        }
     }
 
     /// Records that a version is no longer current.

@@ -1,8 +1,10 @@
 //! A folder as a zip archive.
 
+use crate::platform::make_private;
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Read, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 use zip::DateTime;
 use zip::write::{FullFileOptions, ZipWriter};
@@ -12,10 +14,21 @@ const EXTENDED_TIMESTAMP: u16 = 0x5455;
 
 /// Packs everything in `folder` into the new file `to`. Until that is whole it lies in `folder`,
 /// and goes with it. Fails soon after `is_cancelled` returns true, even within a large file.
-pub(super) fn pack(folder: &Path, to: &Path, is_cancelled: &dyn Fn() -> bool) -> io::Result<()> {
+///
+/// The files at or below a `private` path are private in the archive, and so is the archive then.
+pub(super) fn pack(
+    folder: &Path,
+    to: &Path,
+    private: &BTreeSet<PathBuf>,
+    is_cancelled: &dyn Fn() -> bool,
+) -> io::Result<()> {
     // As other new files; a temporary one would be its owner's alone.
     let mut draft = tempfile::Builder::new().make_in(folder, |at| File::create_new(at))?;
     let unfinished = draft.path().to_owned();
+    if !private.is_empty() {
+        // Some disks have no modes.
+        drop(make_private(&unfinished));
+    }
     let mut zip = ZipWriter::new(BufWriter::new(draft.as_file_mut()));
     let mut open = vec![(folder.to_owned(), String::new())];
     while let Some((folder, inside)) = open.pop() {
@@ -32,6 +45,9 @@ pub(super) fn pack(folder: &Path, to: &Path, is_cancelled: &dyn Fn() -> bool) ->
             }
             // A film may be longer than what archives held at first.
             let mut options = FullFileOptions::default().large_file(true);
+            if entry.path().ancestors().any(|path| private.contains(path)) {
+                options = options.unix_permissions(0o600);
+            }
             let modified = entry.metadata()?.modified().ok();
             let since = modified.and_then(|time| time.duration_since(UNIX_EPOCH).ok());
             if let Some(seconds) = since.and_then(|since| u32::try_from(since.as_secs()).ok()) {
@@ -87,7 +103,7 @@ mod tests {
         let (folder, to) = (dir.path().join("files"), dir.path().join("all.zip"));
         fs::create_dir(&folder).unwrap();
         fs::write(folder.join("a.md"), "text").unwrap();
-        assert!(pack(&folder, &to, &|| true).is_err());
+        assert!(pack(&folder, &to, &BTreeSet::new(), &|| true).is_err());
         assert_eq!((to.exists(), fs::read_dir(&folder).unwrap().count()), (false, 1));
     }
 }

@@ -6,10 +6,10 @@ use super::{Exported, Observer, Stage, fields};
 use crate::platform::{make_executable, make_link};
 use data_encoding::{BASE64, HEXLOWER};
 use rhizome_api::data::{ExportDocument, ExportEvent, ExportRequest, GetRequest};
-use rhizome_api::files::{Entry, Kind, ListRequest, ReadRequest};
+use rhizome_api::files::{Entry, Kind, ListRequest, Page, ReadRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{self as api, ApiError, Empty, Problem};
-use rhizome_files::{NOTES, PATH_BYTES_MAX, RelPath};
+use rhizome_files::{APP, FOLDERS as FOLDER_DOCUMENTS, NOTES, PATH_BYTES_MAX, RelPath};
 use rhizome_home::client::{Client, Next};
 use rhizome_import::{disk_path, note_path, note_text};
 use rhizome_request::DEFAULT_APP;
@@ -30,11 +30,35 @@ pub struct Source {
     pub entry: Entry,
     /// The text of a vault's note, which has no current version to read.
     text: Option<String>,
+    is_private: bool,
 }
 
-impl From<Entry> for Source {
-    fn from(entry: Entry) -> Self {
-        Self { entry, text: None }
+impl Source {
+    /// The entries of a listing, of a history or of the trash.
+    pub fn of_page(page: Page) -> impl Iterator<Item = Self> {
+        let private = BTreeSet::from_iter(page.private);
+        let source = move |entry: Entry| Self {
+            is_private: private.contains(&entry.version),
+            entry,
+            text: None,
+        };
+        page.entries.into_iter().map(source)
+    }
+
+    /// An entry from `files.stat`, which does not say whether the version is private.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the pod cannot read the version's document.
+    pub async fn of_entry(client: &Client, folder: &str, entry: Entry) -> Result<Self, ApiError> {
+        let path = format!("{FOLDER_DOCUMENTS}/{folder}/versions/{}", entry.version);
+        let request = GetRequest { app: Some(APP.to_owned()), path, ..GetRequest::default() };
+        let is_private = match client.call::<api::DataGet>(&request).await {
+            // The versions of a vault's notes have no document.
+            Err(error) if error.id == Problem::NOT_FOUND.id => false,
+            found => found?.0.document.fields["private"] == true,
+        };
+        Ok(Self { entry, text: None, is_private })
     }
 }
 
@@ -150,9 +174,9 @@ pub async fn list(
     let mut request = ListRequest { folder, path, recursive: true, at_ms, limit, after: None };
     let mut sources = Vec::new();
     loop {
-        let (page, _) = client.call::<api::FilesList>(&request).await?;
-        sources.extend(page.entries.into_iter().map(Source::from));
-        request.after = page.next;
+        let (mut page, _) = client.call::<api::FilesList>(&request).await?;
+        request.after = page.next.take();
+        sources.extend(Source::of_page(page));
         if request.after.is_none() {
             return Ok(sources);
         }
@@ -210,7 +234,7 @@ fn note_file(document: &ExportDocument) -> Result<Option<Source>, ApiError> {
         let mark = if document.fields["byteOrderMark"] == true { "\u{feff}" } else { "" };
         let text = format!("{mark}{}", note_text(&fields, &[]));
         let entry = Entry { path: path.to_string(), bytes: text.len() as u64, ..Entry::default() };
-        Source { entry, text: Some(text) }
+        Source { entry, text: Some(text), is_private: false }
     }))
 }
 
@@ -277,7 +301,7 @@ impl<'a> Copier<'a> {
     async fn write_one(
         &mut self,
         contents: &impl Contents,
-        Source { entry, text }: &Source,
+        Source { entry, text, is_private }: &Source,
         prefix: &str,
         advance: impl Fn(u64) + Sync,
     ) -> Result<(), ApiError> {
@@ -285,7 +309,11 @@ impl<'a> Copier<'a> {
         let path = path.map_err(|error| ApiError::from_error(Problem::INVALID, &error))?;
         let path = format!("{prefix}{path}");
         if entry.kind == Kind::Directory {
-            return self.directory(&path).map(drop);
+            let name = self.directory(&path)?;
+            if *is_private {
+                self.target.make_private(&name);
+            }
+            return Ok(());
         }
         let (mut file, name) = self.target.create_as(&path, self.may_hide(&path))?;
         let failed = |error| unwritten(name.as_ref(), &error);
@@ -298,10 +326,17 @@ impl<'a> Copier<'a> {
             fs::remove_file(self.target.place(&name)).map_err(failed)?;
             return Err(error);
         }
-        // Some disks keep neither attribute.
-        if let Some(ms) = u64::try_from(entry.mtime_ms).ok().filter(|_| text.is_none()) {
-            let time = UNIX_EPOCH.checked_add(Duration::from_millis(ms));
+        // Some disks keep none of these attributes.
+        if text.is_none() {
+            let distance = Duration::from_millis(entry.mtime_ms.unsigned_abs());
+            let time = match entry.mtime_ms {
+                0.. => UNIX_EPOCH.checked_add(distance),
+                _ => UNIX_EPOCH.checked_sub(distance),
+            };
             drop(time.map(|time| file.set_modified(time)));
+        }
+        if *is_private {
+            self.target.make_private(&name);
         }
         if entry.executable && !self.is_space {
             drop(make_executable(&file));
@@ -368,7 +403,7 @@ mod tests {
 
     fn source(path: &str, kind: Kind, text: &str) -> Source {
         let entry = Entry { path: path.to_owned(), kind, executable: true, ..Entry::default() };
-        Source { entry, text: Some(text.to_owned()) }
+        Source { entry, text: Some(text.to_owned()), is_private: false }
     }
 
     /// Writes a link to the parent directory, and paths that try to leave through it.

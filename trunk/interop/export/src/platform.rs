@@ -1,4 +1,4 @@
-//! What differs between systems: executable bits and symbolic links.
+//! What differs between systems: permissions and symbolic links.
 
 use std::io;
 use std::path::Path;
@@ -12,6 +12,17 @@ pub(crate) fn make_executable(file: &std::fs::File) -> io::Result<()> {
         PermissionsExt::from_mode(permissions.mode() | ((permissions.mode() & 0o444) >> 2))
     };
     file.set_permissions(permissions)
+}
+
+/// Removes all permissions of the group and of others from a file or directory.
+pub(crate) fn make_private(path: &Path) -> io::Result<()> {
+    let permissions = path.metadata()?.permissions();
+    #[cfg(unix)]
+    let permissions = {
+        use std::os::unix::fs::PermissionsExt;
+        PermissionsExt::from_mode(permissions.mode() & 0o7700)
+    };
+    std::fs::set_permissions(path, permissions)
 }
 
 /// Replaces a file with a link to the path that it contains. The file stays where the system, the

@@ -2,11 +2,12 @@
 //! an interrupted export leaves nothing that looks whole.
 
 use super::archive;
+use crate::platform;
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_home::client::absolute;
 use rhizome_import::disk_path;
 use serde::Serialize;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
@@ -44,6 +45,8 @@ pub struct Target {
     numbers: HashMap<String, u64>,
     /// The files that [`Self::finish`] makes durable.
     unsynced: Vec<PathBuf>,
+    /// The private files and directories of an archive.
+    private: BTreeSet<PathBuf>,
     /// What was renamed.
     pub renamed: Vec<Renamed>,
 }
@@ -88,6 +91,7 @@ impl Target {
             unfinished: Some(unfinished),
             numbers: HashMap::new(),
             unsynced: Vec::new(),
+            private: BTreeSet::new(),
             renamed: Vec::new(),
             to,
             is_archive,
@@ -214,6 +218,13 @@ impl Target {
         Ok(name)
     }
 
+    /// Lets only its owner access a file or directory, if the disk has modes.
+    pub(super) fn make_private(&mut self, name: &str) {
+        let path = self.place(name);
+        drop(platform::make_private(&path));
+        self.private.extend(self.is_archive.then_some(path));
+    }
+
     /// Has [`Self::finish`] make a file durable, together with all others.
     pub(super) fn sync_later(&mut self, name: &str) {
         self.unsynced.push(self.place(name));
@@ -230,7 +241,8 @@ impl Target {
                 let (folder, to) = (self.place(""), self.to.clone());
                 // Ctrl-C is heard meanwhile.
                 let (waiter, _waiting) = oneshot::channel::<()>();
-                let pack = move || archive::pack(&folder, &to, &|| waiter.is_closed());
+                let private = std::mem::take(&mut self.private);
+                let pack = move || archive::pack(&folder, &to, &private, &|| waiter.is_closed());
                 let packing = tokio::task::spawn_blocking(pack);
                 packing.await.map_err(io::Error::other).flatten()
             }

@@ -101,14 +101,15 @@ where
 {
     let (folder, path) = (at.folder.id.clone(), at.path.clone());
     let mut request = PageRequest { folder, path, limit: Some(10_000), after: None };
-    let (mut entries, mut lost) = (Vec::new(), Vec::new());
+    let (mut entries, mut lost, mut private) = (Vec::new(), Vec::new(), Vec::new());
     loop {
         let (page, _) = at.client.call::<M>(&request).await?;
         entries.extend(page.entries);
         lost.extend(page.lost);
+        private.extend(page.private);
         request.after = page.next;
         if request.after.is_none() {
-            return Ok(Page { entries, next: None, lost });
+            return Ok(Page { entries, next: None, lost, private });
         }
     }
 }
@@ -227,10 +228,10 @@ async fn select(
     let mut omitted = Vec::new();
     let mut sources = match (&request.version, request.at_ms) {
         (None, None) => {
-            let trash = all_pages::<api::FilesTrash>(at).await?.entries;
+            let trash = Source::of_page(all_pages::<api::FilesTrash>(at).await?);
             // The trash is newest first, and a path can have been deleted more than once.
             let mut seen = BTreeSet::new();
-            trash.into_iter().filter(|it| seen.insert(it.path.clone())).map(Source::from).collect()
+            trash.filter(|it| seen.insert(it.entry.path.clone())).collect()
         }
         (Some(_), _) => versions_at(&at.client, request).await?,
         (None, Some(_)) => {

@@ -17,7 +17,7 @@ pub(crate) async fn versions_at(
         let stat = StatRequest { folder, path, version, at_ms };
         let (entry, _) = client.call::<api::FilesStat>(&stat).await?;
         if entry.kind != Kind::Directory || stat.version.is_some() {
-            return Ok(vec![entry.into()]);
+            return Ok(vec![Source::of_entry(client, &stat.folder, entry).await?]);
         }
     }
     list(client, &request.folder, &request.path, at_ms).await

@@ -55,6 +55,9 @@ pub async fn list(context: &dyn Context, request: ListRequest) -> Result<Page, A
             page.next = Some(path.to_owned());
             return Ok(Next::Stop);
         }
+        if version.private && !found.version.is_empty() {
+            page.private.push(found.version.clone());
+        }
         page.entries.push(found);
         Ok(next)
     })?;
@@ -136,7 +139,8 @@ async fn page(
     let roots = platform.lost_files(replica, &files).await?;
     let is_lost = |it: &&Version| it.content.as_ref().is_some_and(|it| roots.contains(&it.link));
     let lost = shown.iter().filter(is_lost).map(|it| it.id.to_string()).collect();
-    Ok(Page { entries: shown.iter().map(entry).collect(), next, lost })
+    let private = shown.iter().filter(|it| it.private).map(|it| it.id.to_string()).collect();
+    Ok(Page { entries: shown.iter().map(entry).collect(), next, lost, private })
 }
 
 fn limit(requested: Option<u64>) -> Result<usize, ApiError> {

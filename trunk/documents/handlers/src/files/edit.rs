@@ -36,6 +36,7 @@ impl<'a> Author<'a> {
             sha256: Digest::of(b""),
             mtime_ms: self.now_ms.cast_signed(),
             executable: false,
+            private: false,
             device: self.device.clone(),
             from_ms: self.now_ms,
             until_ms: UNTIL_MAX,
@@ -44,9 +45,9 @@ impl<'a> Author<'a> {
 
     /// A child of `parent` with the same contents, at `path`.
     pub(super) fn child(&self, parent: &Version, path: RelPath) -> Version {
-        let Version { file, kind, size, sha256, mtime_ms, executable, .. } = *parent;
+        let Version { file, kind, size, sha256, mtime_ms, executable, private, .. } = *parent;
         let (parents, content, new) = (vec![parent.id], parent.content.clone(), self.create(path));
-        Version { file, parents, kind, content, size, sha256, mtime_ms, executable, ..new }
+        Version { file, parents, kind, content, size, sha256, mtime_ms, executable, private, ..new }
     }
 }
 
@@ -102,7 +103,7 @@ pub async fn put_chunks(
     }
     if let Some(base) = base {
         (version.file, version.parents) = (base.file, vec![base.id]);
-        version.executable = base.executable;
+        (version.executable, version.private) = (base.executable, base.private);
     } else if !current.is_empty() || (!request.directory && versions.has_children(&path, None)?) {
         return Err(taken(&path).hint("to replace a file, pass its version as `base`"));
     } else {
@@ -135,8 +136,8 @@ pub async fn copy(
         return Err(taken(&to));
     }
     let author = Author::of(replica).await?;
-    let Version { kind, content, size, sha256, mtime_ms, .. } = source;
-    let copy = Version { kind, content, size, sha256, mtime_ms, ..author.create(to) };
+    let Version { kind, content, size, sha256, mtime_ms, private, .. } = source;
+    let copy = Version { kind, content, size, sha256, mtime_ms, private, ..author.create(to) };
     let mut writer = Writer::new(versions, author.now_ms);
     writer.push(std::slice::from_ref(&copy), &[]).await?;
     writer.finish(Wait::of(None, None)).await.map(|()| entry(&copy))

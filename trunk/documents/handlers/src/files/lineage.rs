@@ -129,6 +129,7 @@ mod tests {
             sha256: Digest::of(b""),
             mtime_ms: 0,
             executable: false,
+            private: false,
             device: String::new(),
             from_ms,
             until_ms: 1_000,

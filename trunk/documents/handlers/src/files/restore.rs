@@ -171,6 +171,7 @@ fn at_time(
 /// path, or else continues its own file, unless that now has another path.
 fn restored(author: &Author<'_>, old: &Version, there: &[Version], is_in_use: bool) -> Version {
     let mut version = author.child(old, old.path.clone());
+    version.private |= there.iter().any(|it| it.private && it.kind == old.kind);
     let is_file = |version: &&Version| version.kind != Kind::Directory;
     let replaced = there.iter().find(is_file).filter(|_| is_file(&old));
     if let Some(&Version { file, .. }) = replaced {

@@ -168,7 +168,13 @@ fn a_failed_or_oversized_transfer_leaves_nothing() {
         }
     }
     let mut folder = Fixture::new();
-    let file = Attributes { kind: Kind::File, size: 4, mtime_ms: i64::MIN, executable: false };
+    let file = Attributes {
+        kind: Kind::File,
+        size: 4,
+        mtime_ms: i64::MIN,
+        executable: false,
+        private: false,
+    };
     let broken = folder.disk.stage(StageId(1), file, &mut b"text".chain(Broken));
     assert_eq!(broken, Err(DiskError::Other("wrong hash".to_owned())));
     let huge = Attributes { size: u64::MAX, ..file };

@@ -220,7 +220,11 @@ mod tests {
         let (id, file, sha256) = (VersionId([number; 16]), FileId([9; 16]), Digest::of(&[number]));
         let version = Summary { id, file, kind: Kind::File, sha256, executable: true };
         let stamp = Stamp { size: 5, inode: u64::MAX, mtime_ns: -1, ctime_ns: 1 << 60 };
-        Entry::new(version, Found { kind: Kind::File, stamp, executable: None }, true)
+        Entry::new(
+            version,
+            Found { kind: Kind::File, stamp, executable: None, private: None },
+            true,
+        )
     }
 
     fn store(agreed: &mut Agreed, file: &mut Vec<u8>) {

@@ -50,6 +50,7 @@ impl Round<'_> {
             (Apply::Adopt(head), Some(old)) => {
                 let entry = Entry::new(head, old.found(), old.racy).after(old);
                 self.agree(path, entry);
+                self.tighten(path, head.id);
                 self.state.queue.waiting.remove(path);
             }
             (Apply::Keep, _) => {
@@ -185,7 +186,8 @@ impl Round<'_> {
         intents.extend_from_slice(steps);
         self.state.trees.agreed.header_mut().intents = intents;
         self.state.advance(self.disk)?;
-        self.state.trees.agreed.header_mut().intents.clear();
+        let intents = std::mem::take(&mut self.state.trees.agreed.header_mut().intents);
+        self.create_private_directories(&intents);
         Ok(())
     }
 
@@ -251,14 +253,14 @@ impl Round<'_> {
         let (kind, size, mtime_ms) = (version.kind, version.size, version.mtime_ms);
         let executable = version.executable && !self.config.space;
         let id = StageId(u64::from_be_bytes(self.ids.draw()));
-        let attributes = Attributes { kind, size, mtime_ms, executable };
+        let attributes = Attributes { kind, size, mtime_ms, executable, private: version.private };
         download(self.store, self.observer, &version, |contents| {
             self.disk.stage(id, attributes, contents).map_err(write_failure)
         })?;
         // After a crash, this stamp matches no file, so the file is read again.
         let stamp = Stamp { size, ..Stamp::default() };
-        let mut entry =
-            Entry::new(head, Found { kind, stamp, executable: Some(executable) }, false);
+        let found = Found { kind, stamp, executable: Some(executable), private: None };
+        let mut entry = Entry::new(head, found, false);
         let old = self.state.trees.agreed.get(path.as_str());
         if let Some(old) = old.filter(|old| version.parents == [old.version.id]) {
             entry = entry.after(old);
@@ -286,6 +288,7 @@ const DIRECTORY: Found = Found {
     kind: Kind::Directory,
     stamp: Stamp { size: 0, inode: 0, mtime_ns: 0, ctime_ns: 0 },
     executable: None,
+    private: None,
 };
 
 pub(super) fn write_failure(error: DiskError) -> Failure {

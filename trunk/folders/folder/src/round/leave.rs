@@ -176,6 +176,7 @@ impl Round<'_> {
                     == (entry.stamp.size, entry.stamp.mtime_ns);
                 let stamp = if is_same { found.stamp } else { entry.stamp };
                 self.left(&from);
+                self.tighten(&path, entry.version.id);
                 self.arrived(&path, Entry { stamp, ..entry });
                 Ok(())
             }

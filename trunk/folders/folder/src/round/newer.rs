@@ -61,6 +61,7 @@ impl Round<'_> {
         version.id.0[..2].fill(u8::MAX);
         (version.file, version.parents) = (outdated.file, vec![outdated.id]);
         version.executable = intent.entry.disk_executable.unwrap_or(outdated.executable);
+        version.private |= outdated.private;
         intent.entry.version = Summary::of(version);
 
         change.end.push(outdated.id);

@@ -100,7 +100,7 @@ impl Round<'_> {
         if changed.joining {
             self.state.trees.recall_expired(file, sha256, self.store)?;
         }
-        let plan = self.state.trees.save(path, changed, sha256);
+        let plan = self.plan_save(path, changed, sha256);
         let is_unmatched = changed.joining && plan == Save::Create && old.is_none();
         let outdated = if is_unmatched { self.outdated_by(file)? } else { None };
         if is_unmatched && outdated.is_none() && self.give_way(file)? {
@@ -112,6 +112,7 @@ impl Round<'_> {
             }
             (Save::Adopt(head), _) => {
                 self.forget_source(head);
+                self.tighten(path, head.id);
                 Entry::matched(*head, found, racy)
             }
             (Save::Stale(ended), _) => {
@@ -237,6 +238,7 @@ impl Round<'_> {
             sha256,
             mtime_ms: found.stamp.mtime_ns.div_euclid(1_000_000),
             executable: found.kind == Kind::File && found.executable == Some(true),
+            private: false,
             device: self.config.device.clone(),
             from_ms: self.now_ms,
             until_ms: UNTIL_MAX,
@@ -256,6 +258,7 @@ impl Round<'_> {
         // Replacing a file with a directory, or the reverse, deletes it.
         let may_end = *plan != Save::Create || self.config.spreads_deletions();
         end.retain(|id| may_end && self.state.trees.heads.contains(*id));
+        version.private = self.next_private(path, found, &version.parents)?;
         if let Some(from) = &from {
             self.state.trees.local.remove_missing(from);
             self.state.queue.wake_around(from);

@@ -24,6 +24,8 @@ pub(crate) struct Listing {
     pub unnamed: BTreeMap<String, Reason>,
     /// The files that only the selection leaves out, and that do not resemble their entries.
     pub unselected: Vec<(RelPath, Found)>,
+    /// The agreed directories that are private. No stamp shows a change of their mode.
+    private: Vec<(RelPath, Found)>,
 }
 
 impl Listing {
@@ -78,6 +80,8 @@ impl Listing {
                     self.present.extend(entry.map(|(path, _)| path.clone()));
                     if !entry.is_some_and(|(_, entry)| entry.matches(&found)) {
                         self.changed.insert(path, found);
+                    } else if found.kind == Kind::Directory && found.private == Some(true) {
+                        self.private.push((path, found));
                     }
                 }
             },
@@ -155,9 +159,10 @@ impl Round<'_> {
     fn scan_root(&mut self, root: Option<&RelPath>) -> Result<bool, Pause> {
         let agreed = &self.state.trees.agreed;
         let listing = Listing::scan(root, self.config, agreed, self.disk, self.observer)?;
-        let Some(Listing { present, changed, opaque, logs, unnamed, unselected }) = listing else {
-            return Ok(false);
-        };
+        let Some(listing) = listing else { return Ok(false) };
+        let Listing { present, mut changed, opaque, logs, unnamed, unselected, private } = listing;
+        let readable = private.into_iter().filter(|(path, _)| covering(&opaque, path).is_none());
+        changed.extend(readable.filter(|(path, found)| self.became_private(path, *found)));
         self.record_unselected(root, unselected)?;
         let local = &mut self.state.trees.local;
         take_within(&mut local.opaque, root);

@@ -54,7 +54,8 @@ impl Node {
             mtime_ns: format.time_ns(self.mtime_ms),
             ctime_ns: format.time_ns(if format.coarse { self.mtime_ms } else { self.ctime_ms }),
         };
-        Found { kind: self.kind, stamp, executable: (!format.coarse).then_some(self.executable) }
+        let executable = (!format.coarse).then_some(self.executable);
+        Found { kind: self.kind, stamp, executable, private: None }
     }
 }
 

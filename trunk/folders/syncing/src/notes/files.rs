@@ -215,6 +215,7 @@ impl Files {
             sha256: Digest::of(b""),
             mtime_ms: i64::try_from(at_ms).unwrap_or_default(),
             executable: false,
+            private: false,
             device: device.to_owned(),
             from_ms: at_ms,
             until_ms: UNTIL_MAX,

@@ -121,6 +121,7 @@ impl State {
             sha256,
             mtime_ms: self.mtime_ms,
             executable: self.executable,
+            private: false,
             device: self.device.clone(),
             from_ms: self.seen_ms,
             until_ms: if self.phase == Phase::Current { UNTIL_MAX } else { self.seen_ms },
