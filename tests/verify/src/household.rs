@@ -14,6 +14,7 @@ const SCRIPTS: [&str; 13] = [
     "corrupt-only-copy",
     "evicted-backup",
     "evicted-direct",
+    "folder-lifecycle",
     "full-quota-backup",
     "hints",
     "leave-unsent",

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 /// The support level of this build. A device without a statement has level 0.
-pub const SUPPORT_LEVEL: u32 = 2;
+pub const SUPPORT_LEVEL: u32 = 3;
 
 /// Statements travel in [`Message::Seals`], where level 0 builds skip versions above 3.
 pub(crate) const VERSION: u8 = 4;
@@ -46,6 +46,8 @@ pub enum Feature {
     WriteRules,
     /// Checkpoints created by admin browsers.
     AdminBrowsers,
+    /// Deleted folders, whose versions expire without their files leaving any disk.
+    FolderDeletion,
 }
 
 impl Feature {
@@ -54,6 +56,7 @@ impl Feature {
         match self {
             Self::ManifestTree | Self::Release | Self::Fold2 => 1,
             Self::FileSets | Self::WriteRules | Self::AdminBrowsers => 2,
+            Self::FolderDeletion => 3,
         }
     }
 }

@@ -15,6 +15,7 @@ mod fingerprints;
 mod full_host;
 pub mod harness;
 mod hazards;
+mod lifecycle;
 mod losses;
 mod modes;
 mod notes;

@@ -53,6 +53,7 @@ fn every_verb_asks_for_its_method() {
     method(&["dev", "--devices", "5"], "dev");
     method(&["folder", "add", "a", "--only", "b", "--only", "c"], "folder.add");
     method(&["folder", "cache", "5GiB"], "folder.cache");
+    method(&["folder", "delete", "a", "--permanently"], "folder.purge");
     method(&["folder", "expire", "a", "--trash"], "folder.expire");
     method(&["folder", "only", "a", "--all"], "folder.only");
     method(&["folder", "restore", "a/b", "--version", "3f"], "files.restore");

@@ -3,6 +3,7 @@
 mod abandon;
 mod expire;
 mod history;
+mod lifecycle;
 mod locate;
 mod mode;
 pub(super) mod sources;
@@ -65,6 +66,20 @@ pub(crate) enum FolderCommand {
     Confirm(Named),
     /// Stop syncing a folder on this device; its files stay.
     Remove(Named),
+    /// Rename a folder on all devices; its directories stay where they are.
+    Rename {
+        #[command(flatten)]
+        named: Named,
+        /// The new name.
+        name: String,
+    },
+    /// Delete a folder on all devices; its files stay on every disk.
+    Delete(lifecycle::DeleteArgs),
+    /// Restore a deleted folder.
+    Undelete {
+        /// Name or id of the deleted folder.
+        folder: String,
+    },
     /// Sync only some paths of a folder with this disk.
     Only {
         #[command(flatten)]
@@ -178,6 +193,9 @@ impl FolderCommand {
             Self::Resume(_) => api::FolderResume::NAME,
             Self::Confirm(_) => api::FolderConfirm::NAME,
             Self::Remove(_) => api::FolderRemove::NAME,
+            Self::Rename { .. } => api::FolderRename::NAME,
+            Self::Delete(args) => args.method(),
+            Self::Undelete { .. } => api::FolderUndelete::NAME,
             Self::Only { .. } => api::FolderOnly::NAME,
             Self::Cache { .. } => api::FolderCache::NAME,
             Self::History { .. } => api::FilesHistory::NAME,
@@ -196,7 +214,8 @@ pub(super) async fn perform(command: FolderCommand, context: &Context) -> Result
     match command {
         C::Add(args) => add(args, context).await?,
         C::List => {
-            let answer = context.answer::<api::FolderList>(&Empty {}, render::list).await?;
+            let answer =
+                context.answer::<api::FolderList>(&Empty {}, render::lifecycle::list).await?;
             suggest_joining(&answer, context);
         }
         C::Status { folder } => status(folder.as_deref(), context).await?,
@@ -212,6 +231,9 @@ pub(super) async fn perform(command: FolderCommand, context: &Context) -> Result
         }
         C::Confirm(named) => confirm(&named.folder, context).await?,
         C::Remove(named) => remove(&named.folder, context).await?,
+        C::Rename { named, name } => lifecycle::rename(&named.folder, name, context).await?,
+        C::Delete(args) => return lifecycle::delete(args, context).await,
+        C::Undelete { folder } => lifecycle::undelete(folder, context).await?,
         C::Only { named, paths, all: _, force } => {
             let at = Location::of_folder(&named.folder, context).await?;
             let paths = locate::selection(&paths, at.folder.dir.as_deref().map(Path::new))?;

@@ -2,6 +2,7 @@
 
 pub(crate) mod cache;
 pub(crate) mod history;
+pub(crate) mod lifecycle;
 
 use crate::format::{ago, bytes, clean_line, count, counted};
 use crate::look::{Look, Tone};
@@ -407,7 +408,7 @@ mod tests {
         let paused = FolderStatus { state: State::Paused, ..docs.clone() };
         let (space, space_name) = (Some("id".to_owned()), Some("Trip".to_owned()));
         let remote = FolderStatus { state: State::Remote, dir: None, space, space_name, ..docs };
-        ListAnswer { folders: vec![troubled, busy, paused, remote] }
+        ListAnswer { folders: vec![troubled, busy, paused, remote], deleted: Vec::new() }
     }
 
     #[test]
@@ -447,7 +448,8 @@ mod tests {
         let troubled = folders().folders.remove(0);
         let folder =
             FolderStatus { held: None, skipped: vec![ignored()], skipped_count: 1, ..troubled };
-        let text = waited(&ListAnswer { folders: vec![folder] }, &Look::bare());
+        let text =
+            waited(&ListAnswer { folders: vec![folder], deleted: Vec::new() }, &Look::bare());
         assert_eq!(text, "✔ My docs is in sync: 1 200 files, 2.0 KiB.\n");
     }
 

@@ -2,7 +2,7 @@
 
 import { basename } from 'node:path';
 import { until } from '../../../console/test/pod.js';
-import { AREAS, isFolder, readArea, readDirectory, readFolder } from './areas.js';
+import { AREAS, directory, isFolder, readArea, readDirectory, readFolder } from './areas.js';
 import { pathsOf, verdict } from './status.js';
 
 export class Violation extends Error {
@@ -31,6 +31,8 @@ export const CLAIMS = {
   untouched: { says: 'a directory that only sends is never changed', check: changed },
   kept: { says: 'upload-only and receive-only directories spread no deletion', check: absent },
   confined: { says: 'a receive-only directory spreads no write', check: onEachArea('escaped') },
+  renamed: { says: 'a new name reaches every computer', check: notRenamed, isEventual: true },
+  stays: { says: 'a deleted folder leaves the lists, and no file leaves a disk', check: notKept },
   newest: { says: 'no older text displaces a newer one', check: onEachArea('displaced') },
   deleted: { says: 'deleted and replaced text stays gone', check: onEachArea('returned') },
   complete: { says: 'a backup, pin or export that exits with 0 has everything', check: omitted },
@@ -111,6 +113,29 @@ function changed(_, { pod, area, tree }) {
   const now = readFolder(pod, area);
   const paths = [...new Set([...tree.keys(), ...now.keys()])];
   return prefixed(pod, area, paths.filter((path) => !isSame(tree.get(path), now.get(path))));
+}
+
+async function notRenamed(_, { pods, area, name }) {
+  const problems = [];
+  for (const pod of pods) {
+    const { folders } = await pod.ask('folder.list');
+    const shown = folders.find(({ dir }) => dir && basename(dir) === area)?.name;
+    if (shown !== name) problems.push(`${pod.role} shows ${area} as ${shown}`);
+  }
+  return problems;
+}
+
+/** `trees` has each pod's directory from before the deletion. */
+async function notKept(_, { area, trees }) {
+  const problems = [];
+  for (const [pod, before] of trees) {
+    const { folders, deleted = [] } = await pod.ask('folder.list');
+    const [now, isIt] = [readDirectory(directory(pod, area)), ({ name }) => name === area];
+    const changed = [...before].filter(([path, bytes]) => !isSame(bytes, now.get(path)));
+    problems.push(...prefixed(pod, area, changed.map(([path]) => `${path} is gone or changed`)));
+    if (folders.some(isIt) || !deleted.some(isIt)) problems.push(`${pod.role} lists it wrongly`);
+  }
+  return problems;
 }
 
 /** The pod that saved a file reports it. */

@@ -13,6 +13,7 @@ import { copy } from './copies.js';
 import { attach, create, edit, rename, renameDirectory, takeOut } from './edits.js';
 import { heal, reconnect, scanAndConfirm } from './heal.js';
 import { followHints } from './hints.js';
+import { deleteFolder, renameFolder } from './lifecycle.js';
 import { receiveOnly, sendOnly, uploadOnly } from './modes.js';
 import { confirm, evict, handOver, nameSingleCopies, sync } from './reports.js';
 import { draft, revert } from './versions.js';
@@ -26,6 +27,8 @@ export const STEPS = {
   apart: { weight: 2, args: ['pod', 'area', 'file', 'line', 'otherLine'], run: editApart },
   rename: { weight: 3, args: [...FILE, 'dir'], worksOffline: true, run: renameOne },
   renameDirectory: { weight: 2, args: ['pod', 'folder'], worksOffline: true, run: renameInner },
+  renameFolder: { weight: 1, args: ['pod', 'folder'], run: renameFolder },
+  deleteFolder: { weight: 1, args: ['pod', 'folder'], run: deleteFolder },
   attach: { weight: 1, args: ['ana'], run: attachOne },
   delete: { weight: 3, args: FILE, worksOffline: true, run: deleteOne },
   undelete: { weight: 2, args: FILE, run: undelete },

@@ -15,6 +15,7 @@ import { href } from '../ui/route.js';
 import { PathActions, askName } from './actions.tsx';
 import { type Entry, listEntries } from './contents.ts';
 import { EntryLink } from './entry.tsx';
+import { FolderActions } from './folder-actions.tsx';
 import { type Folder, folderLink } from './folder.ts';
 import { joinPath } from './names.ts';
 import { KeepOffline } from './offline-controls.tsx';
@@ -47,6 +48,7 @@ export function Directory({ folder, path }: Props) {
         </>
       )}
       <PathActions folder={folder} path={path} />
+      {!path && <FolderActions folder={folder} />}
     </>
   );
   return (

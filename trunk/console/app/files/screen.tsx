@@ -10,6 +10,7 @@ import { fromPlaces } from '../share/places.ts';
 import { pickFiles } from '../ui/files.js';
 import { href } from '../ui/route.js';
 import { newFolder, syncFolder } from './add-folder.tsx';
+import { DeletedFolders } from './deleted-folders.tsx';
 import { Directory } from './directory.tsx';
 import { type Folder, folderLink, foldersIn } from './folder.ts';
 import { parentOf } from './names.ts';
@@ -39,7 +40,7 @@ export function Files() {
 
 function Folders({ folders, warnings }: { folders: Folder[]; warnings: string[] }) {
   const context = usePod();
-  const { statusOf } = useSyncStatus();
+  const { statusOf, deleted } = useSyncStatus();
   const upload = async () => chooseDestination(context, await pickFiles('files'));
   useDrop((picked) => chooseDestination(context, picked));
   const actions = (
@@ -75,6 +76,7 @@ function Folders({ folders, warnings }: { folders: Folder[]; warnings: string[] 
           <Empty icon="files" title="No files yet" detail="Add photos and documents to start." />
         )}
       </div>
+      <DeletedFolders deleted={deleted} />
     </Page>
   );
 }

@@ -20,15 +20,16 @@ const REFRESH_MS = 3000;
 export function useSyncStatus() {
   const { backend } = usePod();
   const hasDisk = backend.methods.has('folder.list');
-  const load = async () => (hasDisk ? (await backend.call('folder.list', {})).folders : []);
+  const load = async (): Promise<Methods['folder.list']['answer']> =>
+    hasDisk ? backend.call('folder.list', {}) : { folders: [] };
   const { value, error, reload } = useLive(load, [backend]);
   useEffect(() => {
     const timer = setInterval(() => hasDisk && !document.hidden && reload(), REFRESH_MS);
     return () => clearInterval(timer);
   }, [reload]);
   const statusOf = ({ id, space }: Folder) =>
-    value?.find((it) => it.id === id && (it.space ?? undefined) === space);
-  return { folders: value, statusOf, error, reload };
+    value?.folders.find((it) => it.id === id && (it.space ?? undefined) === space);
+  return { folders: value?.folders, deleted: value?.deleted ?? [], statusOf, error, reload };
 }
 
 const MODE_NOTES = {

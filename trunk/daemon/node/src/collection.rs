@@ -12,6 +12,7 @@
 //! - `sole_copies`: when a host waits although the tenant is short of quota
 //! - `dormancy`: marking absent devices as away, so that they do not block collection
 
+pub mod deleted_folders;
 pub(crate) mod dormancy;
 pub mod expiry;
 pub(crate) mod refetch;

@@ -134,6 +134,9 @@ pub struct StatusRequest {
 pub struct ListAnswer {
     /// The identity's folders, then those of its spaces, each sorted by name.
     pub folders: Vec<FolderStatus>,
+    /// The deleted folders that `folder.undelete` can restore. Only `folder.list` has them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub deleted: Vec<FolderStatus>,
 }
 
 /// A folder, and how it syncs on this device.
@@ -368,6 +371,42 @@ pub struct KeepRequest {
     pub folder: String,
     /// The number of days, from 1 to 36,500.
     pub days: u32,
+}
+
+/// Changes a folder's name on all devices. Its id and its directories stay.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderRenameRequest")]
+pub struct RenameRequest {
+    /// The folder.
+    pub folder: String,
+    /// The new name.
+    pub name: String,
+}
+
+/// Deletes a folder. Every device stops syncing it, and keeps the files on its disk.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderDeleteRequest")]
+pub struct DeleteRequest {
+    /// The folder. For `folder.purge`, it may be deleted already.
+    pub folder: String,
+    /// Report the result without changing anything.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+/// The folder that was deleted.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderDeleteAnswer")]
+pub struct DeleteAnswer {
+    /// Its status before the deletion.
+    pub folder: FolderStatus,
+    /// The number of its files that are in no synced directory on this device.
+    pub files_not_here: u64,
+    /// The versions that were deleted. Only `folder.purge` deletes any.
+    #[serde(default)]
+    pub expired: Option<ExpireAnswer>,
+    /// Whether nothing was changed.
+    pub dry_run: bool,
 }
 
 /// Deletes ended versions for good, on all devices, without waiting for the retention.

@@ -794,6 +794,18 @@ methods! {
     /// Deletes a folder's old versions or empties its trash, and frees the space.
     FolderExpire = "folder.expire": folder::ExpireRequest => folder::ExpireAnswer
         { apps: No, space: Named, lens: No, console: No, audit: No };
+    /// Renames a folder on all devices.
+    FolderRename = "folder.rename": folder::RenameRequest => folder::FolderStatus
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Deletes a folder on all devices, and removes no file from any disk.
+    FolderDelete = "folder.delete": folder::DeleteRequest => folder::DeleteAnswer
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Deletes a folder and all of its versions permanently, and removes no file from any disk.
+    FolderPurge = "folder.purge": folder::DeleteRequest => folder::DeleteAnswer
+        { apps: No, space: Named, lens: No, console: No, audit: No };
+    /// Restores a deleted folder whose retention has not ended.
+    FolderUndelete = "folder.undelete": folder::FolderRequest => folder::FolderStatus
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
     /// Sets how long a folder keeps ended versions.
     FolderKeep = "folder.keep": folder::KeepRequest => folder::FolderStatus
         { apps: No, space: Named, lens: No, console: Yes, audit: No };

@@ -27,12 +27,18 @@ pub struct FolderNameError;
 /// The document `folders/ID`.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct Folder {
-    /// The name, from which the id is derived.
+    /// The field `name`, from which the id is derived. It never changes.
+    pub origin: FolderName,
+    /// The name that users see: the field `label`, or else the origin.
     pub name: FolderName,
     /// Whether its Markdown files are the documents of `notes`.
     pub notes: bool,
     /// The retention that the user chose, if any. See [`KEEP_DAYS_DEFAULT`].
     pub keep_days: Option<u32>,
+    /// How often it was deleted or undeleted. It only grows, and is odd while it is deleted.
+    pub deletions: u32,
+    /// Whether it is deleted permanently. That overrides `deletions`.
+    pub purged: bool,
 }
 
 impl FolderName {
@@ -54,6 +60,13 @@ impl FolderName {
     pub fn as_str(&self) -> &str {
         &self.0
     }
+
+    /// `NAME (SUFFIX)`. A name that leaves no space for a short suffix is replaced by its id.
+    #[must_use]
+    pub fn with_suffix(&self, suffix: &str) -> Self {
+        Self::parse(&format!("{self} ({suffix})"))
+            .unwrap_or_else(|_| Self(format!("{} ({suffix})", FolderId::of(self))))
+    }
 }
 
 impl fmt::Display for FolderName {
@@ -66,22 +79,45 @@ impl Folder {
     /// A folder with default settings.
     #[must_use]
     pub fn new(name: FolderName) -> Self {
-        Self { name, notes: false, keep_days: None }
+        Self {
+            origin: name.clone(),
+            name,
+            notes: false,
+            keep_days: None,
+            deletions: 0,
+            purged: false,
+        }
     }
 
     /// Its id.
     #[must_use]
     pub fn id(&self) -> FolderId {
-        FolderId::of(&self.name)
+        FolderId::of(&self.origin)
+    }
+
+    /// Whether it is deleted, permanently or not.
+    #[must_use]
+    pub const fn is_deleted(&self) -> bool {
+        self.purged || self.deletions % 2 == 1
+    }
+
+    /// The fields of a new document.
+    #[must_use]
+    pub fn to_fields(&self) -> Fields {
+        let mut fields = self.settings();
+        if self.name != self.origin {
+            fields.insert("label".to_owned(), self.name.as_str().into());
+        }
+        fields
     }
 
     /// The fields for a merging `set`. Defaults are left out, so that a device which adds the
     /// folder offline does not reset another device's settings.
     #[must_use]
-    pub fn to_fields(&self) -> Fields {
+    pub fn settings(&self) -> Fields {
         let mut fields = Fields::new();
         fields.insert("v".to_owned(), Value::Int(FORMAT_VERSION));
-        fields.insert("name".to_owned(), self.name.as_str().into());
+        fields.insert("name".to_owned(), self.origin.as_str().into());
         if self.notes {
             fields.insert("notes".to_owned(), Value::Bool(true));
         }
@@ -100,11 +136,32 @@ impl Folder {
         let reader = Reader::new(fields)?;
         let name = FolderName::parse(reader.text("name")?).ok();
         let name = name.filter(|name| id.parse() == Ok(FolderId::of(name)));
-        let keep_days = reader.int("keep_days").and_then(|days| u32::try_from(days).ok());
+        let origin = name.ok_or(DecodeError::Field("name"))?;
+        let label = reader.text("label").ok().and_then(|label| FolderName::parse(label).ok());
+        let count = |field| reader.int(field).and_then(|count| u32::try_from(count).ok());
         Ok(Self {
-            name: name.ok_or(DecodeError::Field("name"))?,
+            name: label.unwrap_or_else(|| origin.clone()),
+            origin,
             notes: reader.flag("notes"),
-            keep_days: keep_days.filter(|days| (1..=KEEP_DAYS_MAX).contains(days)),
+            keep_days: count("keep_days").filter(|days| (1..=KEEP_DAYS_MAX).contains(days)),
+            deletions: count("deletions").unwrap_or(0),
+            purged: reader.flag("purged"),
         })
+    }
+}
+
+/// Makes the names of existing folders unique, which concurrent renames can break. The folder that
+/// was created with a name keeps it, or else the first. The others get a part of their id.
+pub fn distinguish(folders: &mut [Folder]) {
+    for at in 0..folders.len() {
+        let one = &folders[at];
+        let wins = |(position, other): (usize, &Folder)| {
+            other.name == one.name
+                && !other.is_deleted()
+                && (other.name == other.origin || position < at)
+        };
+        if !one.is_deleted() && one.name != one.origin && folders.iter().enumerate().any(wins) {
+            folders[at].name = one.name.with_suffix(&one.id().to_string()[..8]);
+        }
     }
 }

@@ -20,7 +20,9 @@ mod version;
 pub use conflict::{NAME_BYTES_MAX, conflict_path};
 pub use decode::DecodeError;
 pub use expired::{ExpiredVersion, Fingerprint};
-pub use folder::{Folder, FolderName, FolderNameError, KEEP_DAYS_DEFAULT, KEEP_DAYS_MAX};
+pub use folder::{
+    Folder, FolderName, FolderNameError, KEEP_DAYS_DEFAULT, KEEP_DAYS_MAX, distinguish,
+};
 pub use hidden::{is_hidden, unhidden};
 pub use id::{Digest, FileId, FolderId, IdError, VersionId, derive as derive_id};
 pub use path::{PATH_BYTES_MAX, PathError, RelPath, STATE_DIRECTORY, nfc};

@@ -81,9 +81,37 @@ fn documents_of_version_1_are_read_and_written_unchanged() {
     let fields = stored("version-v1.cbor", document(&version()));
     assert_eq!(Version::from_fields(&"ab".repeat(16), &fields), Ok(version()));
     let name = FolderName::parse("docs").unwrap();
-    let folder = Folder { name, notes: true, keep_days: Some(90) };
+    let folder = Folder { notes: true, keep_days: Some(90), ..Folder::new(name) };
     let fields = stored("folder-v1.cbor", folder.to_fields());
     assert_eq!(Folder::from_fields(&folder.id().to_string(), &fields), Ok(folder));
+}
+
+fn renamed(origin: &str, name: &str) -> Folder {
+    let [origin, name] = [origin, name].map(|it| FolderName::parse(it).unwrap());
+    Folder { name, ..Folder::new(origin) }
+}
+
+#[test]
+fn a_renamed_and_purged_folder_is_read_under_its_first_id() {
+    let folder = Folder { deletions: 2, purged: true, ..renamed("docs", "papers") };
+    let mut fields = folder.to_fields();
+    fields.extend([("deletions".into(), Value::Int(2)), ("purged".into(), Value::Bool(true))]);
+    let fields = stored("folder-v1-deleted.cbor", fields);
+    let read = Folder::from_fields("063d37f6476a361fb705001cfc6e2717", &fields).unwrap();
+    assert!(read.is_deleted(), "purging wins over an undelete");
+    assert_eq!(read, folder);
+}
+
+#[test]
+fn existing_folders_with_one_name_stay_distinguishable() {
+    let deleted = Folder { deletions: 1, ..renamed("e", "y") };
+    let [docs, x, y] = [renamed("docs", "x"), renamed("x", "x"), renamed("b", "y")];
+    let mut folders = [deleted, docs, x, y, renamed("c", "y")];
+    distinguish(&mut folders);
+    let last = format!("y ({})", &folders[4].id().to_string()[..8]);
+    assert_eq!(folders.map(|it| it.name.to_string()), ["y", "x (063d37f6)", "x", "y", &last]);
+    let long = FolderName::parse(&"a".repeat(NAME_BYTES_MAX)).unwrap();
+    assert!(FolderName::parse(long.with_suffix("2").as_str()).is_ok());
 }
 
 /// Every release must derive the same ids. These were computed from `docs/format/files.md`.

@@ -8,6 +8,7 @@ pub(crate) mod content;
 pub(crate) mod edit;
 mod expire;
 pub(crate) mod folders;
+mod lifecycle;
 mod lineage;
 mod notes;
 pub(crate) mod restore;
@@ -19,7 +20,11 @@ pub use browse::{list, stat};
 pub use content::{Chunks, read_bytes};
 pub use edit::{check_movable, copy, delete, put_chunks, rename};
 pub use expire::{Expired, Expiry};
-pub use folders::{find_folder, folder_info, folder_name, folders, save_folder};
+pub use folders::{
+    all_folders, find_folder, folder_id, folder_info, folder_name, folder_named, folders,
+    save_folder, stored_folder,
+};
+pub use lifecycle::{FolderChange, change_folder, is_unchanged_since};
 pub(crate) use notes::check_bindable;
 pub use notes::check_vault;
 pub use rhizome_files::{APP, BlobRef, ExpiredVersion};

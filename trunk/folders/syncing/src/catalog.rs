@@ -8,7 +8,7 @@ use crate::worker::View;
 use rhizome_api::folder::{FolderStatus, HeldDeletions, Phase, State};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_files::{Folder, Kind, NOTES};
-use rhizome_handlers::files::{Versions, folder_info, folders};
+use rhizome_handlers::files::{Versions, all_folders, folder_info};
 use rhizome_home::blocking::block_in_place;
 use rhizome_node::collection::expiry;
 use rhizome_node::{Caller, Identity, Node};
@@ -35,6 +35,13 @@ pub(crate) struct Known {
 
 /// The identity's folders, then those of its spaces, each sorted by name.
 pub(crate) fn all(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Known>, ApiError> {
+    let mut known = with_deleted(node, identity)?;
+    known.retain(|it| !it.folder.is_deleted());
+    Ok(known)
+}
+
+/// Like [`all`], with the deleted folders.
+pub(crate) fn with_deleted(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Known>, ApiError> {
     block_in_place(|| {
         let mut known = documented(identity, None)?;
         let spaces = keyring::entries(identity.handle.index())?;
@@ -47,10 +54,16 @@ pub(crate) fn all(node: &Node, identity: &Arc<Identity>) -> Result<Vec<Known>, A
         let (list, id) = (Folders::of(node).list(), identity.id().to_string());
         for entry in list.folders.iter().filter(|entry| entry.identity == id) {
             let is_same = |it: &&mut Known| {
-                it.folder.name == entry.name && it.space_id() == entry.space.as_deref()
+                it.folder.origin == entry.name && it.space_id() == entry.space.as_deref()
             };
             match known.iter_mut().find(is_same) {
-                Some(found) if found.entry.is_none() => found.entry = Some(entry.clone()),
+                Some(found) if found.entry.is_none() => {
+                    found.entry = Some(entry.clone());
+                    // A paused worker does not watch its folder's document.
+                    if entry.paused && found.folder.is_deleted() {
+                        Folders::of(node).worker(node, entry.key).wake();
+                    }
+                }
                 _ => known.push(Known::undocumented(entry, &spaces)),
             }
         }
@@ -69,13 +82,23 @@ fn documented(
         replica: Some(Arc::clone(replica)),
         entry: None,
     };
-    Ok(folders(&**replica)?.into_iter().map(known).collect())
+    Ok(all_folders(&**replica)?.into_iter().map(known).collect())
 }
 
 /// The folders that a request covers: those of its space, if it names one.
 pub(crate) fn visible(caller: &Caller) -> Result<Vec<Known>, ApiError> {
+    covered(caller, |folder| !folder.is_deleted())
+}
+
+/// Like [`visible`], but `is_wanted` chooses among the existing and the deleted folders.
+pub(crate) fn covered(
+    caller: &Caller,
+    is_wanted: fn(&Folder) -> bool,
+) -> Result<Vec<Known>, ApiError> {
     Folders::of(caller.node()).checked_list()?;
-    let (mut known, replica) = (all(caller.node(), &caller.person()?)?, caller.identity()?);
+    let (mut known, replica) =
+        (with_deleted(caller.node(), &caller.person()?)?, caller.identity()?);
+    known.retain(|it| is_wanted(&it.folder));
     if replica.is_space() {
         let space = replica.id().to_string();
         known.retain(|it| it.space_id() == Some(&space));
@@ -92,6 +115,10 @@ pub(crate) fn find(caller: &Caller, wanted: &str) -> Result<Known, ApiError> {
             || it.folder.id().to_string() == wanted
             || it.entry.as_ref().is_some_and(|entry| is_directory_of(entry, wanted))
     });
+    // A renamed folder shares its id with unrelated folders in spaces, which `space` selects.
+    if known.iter().any(|it| it.folder.name != known[0].folder.name) && known[0].space.is_none() {
+        known.truncate(1);
+    }
     if known.iter().any(|it| it.entry.is_some()) {
         known.retain(|it| it.entry.is_some());
     }
@@ -117,7 +144,7 @@ impl Known {
             (id.clone(), space.map_or(id, |space| &space.name).clone())
         };
         Self {
-            folder: Folder { notes: entry.notes, ..Folder::new(entry.name.clone()) },
+            folder: Folder { notes: entry.notes, ..entry.new_folder() },
             space: entry.space.as_ref().map(named),
             replica: None,
             entry: Some(entry.clone()),

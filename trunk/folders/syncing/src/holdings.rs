@@ -204,7 +204,7 @@ pub(crate) fn other_findings(node: &Node, identity: &Identity) -> Vec<Finding> {
     let stopped = |entry: &Entry| {
         let Blocked { reason, hint, .. } =
             folders.worker(node, entry.key).view().obstacle(entry)?;
-        let detail = format!("{} of another identity: paused: {reason}", entry.name);
+        let detail = format!("{} of another identity: paused: {reason}", entry.shown());
         Some(Finding::warning(FOLDER, detail, hint))
     };
     folders.list().folders.iter().filter(|it| it.identity != id).filter_map(stopped).collect()

@@ -7,6 +7,7 @@
 
 mod catalog;
 mod conflicts;
+mod entry_upkeep;
 mod folders;
 mod holdings;
 mod list;
@@ -48,6 +49,10 @@ pub fn register(features: &mut Features, options: &PodOptions) {
         plain FolderRemove => methods::remove;
         plain FolderCache => methods::cache;
         plain FolderOnly => methods::only;
+        plain FolderRename => methods::rename;
+        plain FolderDelete => methods::delete;
+        plain FolderPurge => methods::purge;
+        plain FolderUndelete => methods::undelete;
         plain FolderKeep => methods::keep;
         plain FolderExpire => methods::expire;
     }

@@ -3,7 +3,7 @@
 use rhizome_api::folder::Mode;
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_directory::Directory;
-use rhizome_files::{FileId, FolderId, FolderName, RelPath};
+use rhizome_files::{FileId, Folder, FolderId, FolderName, RelPath};
 use rhizome_home::clock;
 use rhizome_home::json_file::Content;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -32,6 +32,9 @@ pub(crate) struct Entry {
     pub space: Option<String>,
     #[serde(deserialize_with = "read_name", serialize_with = "write_name")]
     pub name: FolderName,
+    /// The name that users last saw, if it is not `name`, from which the id is derived.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub label: Option<String>,
     /// The canonical path.
     pub dir: PathBuf,
     /// Whether the folder held the notes when it was added, in case its document vanishes.
@@ -104,11 +107,12 @@ impl List {
                 return Ok(Some(entry));
             }
             if overlaps(&dir) {
-                let error = refusal(format!("the folder {} at {}", entry.name, dir.display()));
+                let error = refusal(format!("the folder {} at {}", entry.shown(), dir.display()));
                 return Err(error.hint(format!("choose another directory, or first: {remove}")));
             }
             if entry.is_same_folder(new) {
-                let message = format!("folder {} already syncs with {}", new.name, dir.display());
+                let message =
+                    format!("folder {} already syncs with {}", new.shown(), dir.display());
                 let hint = format!("choose another --name, or first: {remove}");
                 return Err(ApiError::new(Problem::EXISTS, message).hint(hint));
             }
@@ -120,6 +124,23 @@ impl List {
 impl Entry {
     pub fn id(&self) -> FolderId {
         FolderId::of(&self.name)
+    }
+
+    /// The folder's name, for messages.
+    pub fn shown(&self) -> &str {
+        self.label.as_deref().unwrap_or(self.name.as_str())
+    }
+
+    /// Makes it an entry of `folder`, under that folder's current name.
+    pub fn set_folder(&mut self, folder: &Folder) {
+        self.name = folder.origin.clone();
+        self.label = (folder.name != folder.origin).then(|| folder.name.to_string());
+    }
+
+    /// Its folder with default settings, for when the document is missing.
+    pub fn new_folder(&self) -> Folder {
+        let name = FolderName::parse(self.shown()).unwrap_or_else(|_| self.name.clone());
+        Folder { name, ..Folder::new(self.name.clone()) }
     }
 
     /// The command that removes it, whichever identity is selected.

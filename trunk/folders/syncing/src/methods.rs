@@ -2,16 +2,19 @@
 
 mod add;
 mod cache;
+mod lifecycle;
 mod mark;
 mod wait;
 
 pub(crate) use add::add;
 pub(crate) use cache::{cache, selects};
+pub(crate) use lifecycle::{delete, purge, rename, undelete};
 pub(crate) use wait::wait;
 
 use crate::catalog::{self, Known};
+use crate::entry_upkeep;
 use crate::folders::Folders;
-use crate::list::{Entry, Key};
+use crate::list::Entry;
 use crate::unsaved::Unsaved;
 use crate::worker::{self, Worker};
 use rhizome_api::files::Changed;
@@ -20,22 +23,26 @@ use rhizome_api::folder::{
     RemoteFiles, RestoreRequest, StatusRequest,
 };
 use rhizome_api::{ApiError, Problem};
-use rhizome_directory::{read_marker, remove_marker_keeping};
-use rhizome_files::{Folder, KEEP_DAYS_MAX, RelPath, VersionId};
-use rhizome_folder::{Decision, Marker, Reason, Skipped};
+use rhizome_files::{Folder, KEEP_DAYS_MAX, RelPath};
+use rhizome_folder::{Decision, Reason, Skipped};
 use rhizome_handlers::files::{
-    Expiry, Stored, Versions, note_change, parse_path, parse_scope, save_folder,
+    Expiry, Versions, note_change, parse_path, parse_scope, save_folder,
 };
-use rhizome_home::blocking::block_in_place;
 use rhizome_home::clock;
+use rhizome_node::collection::deleted_folders::check_deletable;
 use rhizome_node::collection::expiry::expire_now;
 use rhizome_node::{Caller, Identity, Node};
-use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
 pub(crate) async fn list(caller: &Caller) -> Result<ListAnswer, ApiError> {
-    statuses(caller.node(), &catalog::visible(caller)?)
+    let (node, known) = (caller.node(), catalog::covered(caller, |folder| !folder.purged)?);
+    let (mut deleted, known): (Vec<_>, _) =
+        known.into_iter().partition(|it| it.folder.is_deleted());
+    for known in &mut deleted {
+        known.entry = None;
+    }
+    Ok(ListAnswer { deleted: statuses(node, &deleted)?.folders, ..statuses(node, &known)? })
 }
 
 pub(crate) async fn status(
@@ -130,30 +137,7 @@ async fn forget(node: &Node, entry: &Entry) -> Result<(), ApiError> {
     let worker = folders.worker(node, key);
     folders.change(|entries| entries.retain(|entry| entry.key != key))?;
     worker.catch_up().await;
-    let is_ours = |marker: Marker| marker.folder == entry.id();
-    // A displaced file is the last copy of a version that has expired.
-    let has_expired = |id: VersionId| {
-        worker::replica_of(node, entry, None).is_ok_and(|replica| {
-            matches!(Versions::new(&*replica, entry.id()).get(id), Ok(Stored::Tombstone))
-        })
-    };
-    let unmark = || match read_marker(&entry.dir)? {
-        Some(marker) if is_ours(marker) && !entry.read_only => {
-            remove_marker_keeping(&entry.dir, &has_expired)
-        }
-        _ => Ok(()),
-    };
-    if let Err(error) = block_in_place(unmark) {
-        tracing::warn!(%error, "cannot delete the marker of a removed folder");
-    }
-    for path in [Key::tree_file, Key::notes_file, Key::marker_file].map(|it| it(key, node.dir())) {
-        match std::fs::remove_file(&path) {
-            Err(error) if error.kind() != ErrorKind::NotFound => {
-                tracing::warn!(%error, path = %path.display(), "cannot delete a folder's state");
-            }
-            _ => {}
-        }
-    }
+    entry_upkeep::clear(node, entry, worker::replica_of(node, entry, None).ok().as_deref());
     Ok(())
 }
 
@@ -200,10 +184,13 @@ pub(crate) async fn expire(
     caller: &Caller,
     request: ExpireRequest,
 ) -> Result<ExpireAnswer, ApiError> {
-    let known = catalog::find(caller, &request.folder)?;
+    let known = lifecycle::find_any(caller, &request.folder)?;
     let replica = replica_of(caller.node(), &known)?;
     let ended_before_ms = request.older_than_ms.map(|ms| clock::now_ms().saturating_sub(ms));
-    let expiry = Expiry { confirmed_by: None, ended_before_ms, only_trash: request.trash };
+    // A device that was offline may have added versions since the folder was purged.
+    let whole_folder = known.folder.purged && check_deletable(&replica).await.is_ok();
+    let expiry =
+        Expiry { confirmed_by: None, ended_before_ms, only_trash: request.trash, whole_folder };
     let versions = Versions::new(&*replica, known.folder.id());
     expire_now(&replica, versions, expiry, request.dry_run).await
 }
@@ -224,7 +211,8 @@ fn chosen(caller: &Caller, folder: Option<&str>) -> Result<Vec<Known>, ApiError>
 }
 
 fn statuses(node: &Node, known: &[Known]) -> Result<ListAnswer, ApiError> {
-    Ok(ListAnswer { folders: known.iter().map(|it| it.status(node)).collect::<Result<_, _>>()? })
+    let folders = known.iter().map(|it| it.status(node)).collect::<Result<_, _>>()?;
+    Ok(ListAnswer { folders, deleted: Vec::new() })
 }
 
 fn selection(paths: &[String]) -> Result<Vec<RelPath>, ApiError> {
@@ -240,7 +228,7 @@ async fn running(node: &Node, known: &Known) -> Result<Arc<Worker>, ApiError> {
     let worker = Folders::of(node).worker(node, entry.key);
     worker.catch_up().await;
     let view = worker.view();
-    let message = format!("the folder {} is paused", entry.name);
+    let message = format!("the folder {} is paused", known.folder.name);
     let (message, hint) = match view.obstacle(entry) {
         _ if entry.paused => (message, format!("rhizome folder resume {}", known.argument())),
         Some(obstacle) => (format!("{message}: {}", obstacle.reason), obstacle.hint),

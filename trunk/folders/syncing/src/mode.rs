@@ -19,7 +19,7 @@ pub(crate) fn check_folder(entry: &Entry, folder: &Folder) -> Result<(), ApiErro
     if !folder.notes || entry.mode.is_two_way() {
         return Ok(());
     }
-    let (name, mode) = (&entry.name, entry.mode.name());
+    let (name, mode) = (entry.shown(), entry.mode.name());
     let message = format!("cannot sync the folder {name} {mode}: it holds the notes");
     Err(ApiError::new(Problem::PRECONDITION, message).hint(entry.mode_command(Mode::TwoWay)))
 }

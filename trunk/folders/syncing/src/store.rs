@@ -20,7 +20,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_block::tree::{CHUNK_BYTES, FANOUT};
 use rhizome_files::{APP, BlobRef, ExpiredVersion, FolderId, RelPath, Version, VersionId};
 use rhizome_folder::{Change, Lookup, Status, Store, StoreError, Update};
-use rhizome_handlers::files::{Stored, Versions, Writer};
+use rhizome_handlers::files::{Stored, Versions, Writer, stored_folder};
 use rhizome_handlers::write::Wait;
 use rhizome_home::blocking::lock;
 use rhizome_node::Identity;
@@ -46,6 +46,8 @@ pub(crate) struct PodStore {
     folder: FolderId,
     runtime: runtime::Handle,
     changes: Changes,
+    /// Wakes the worker when a folder is renamed or deleted.
+    _folder_changes: Changes,
     contents: Contents,
     uploads: Uploads,
     condition: Condition,
@@ -66,6 +68,12 @@ impl PodStore {
         wake: Arc<Notify>,
     ) -> Self {
         Self {
+            _folder_changes: Changes::open(
+                &replica,
+                APP,
+                folder.document().collection(),
+                Arc::clone(&wake),
+            ),
             changes: Changes::open(&replica, APP, folder.versions(), Arc::clone(&wake)),
             contents: Contents::new(Arc::clone(&replica), runtime.clone(), wake),
             uploads: Uploads::new(Arc::clone(&replica), runtime.clone()),
@@ -88,6 +96,18 @@ impl PodStore {
 
     fn versions(&self) -> Versions<'_> {
         Versions::new(&*self.replica, self.folder)
+    }
+
+    /// Fails once the folder is deleted. Call it after reading versions: the mark precedes the
+    /// folder's tombstones, which the engine would take for deletions of the files.
+    fn check_exists(&self) -> Result<(), StoreError> {
+        match stored_folder(&*self.replica, self.folder).map_err(|error| unavailable(&error))? {
+            Some(folder) if folder.is_deleted() => {
+                self.changes.reset();
+                Err(StoreError::Unavailable("the folder was deleted".to_owned()))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Racing devices write one resolution with different times and device names.
@@ -134,7 +154,8 @@ impl Store for PodStore {
             true
         });
         *lock(&self.conflict_copies) = copies;
-        walked.inspect_err(|_| self.changes.reset()).map_err(|error| unavailable(&error))
+        walked.inspect_err(|_| self.changes.reset()).map_err(|error| unavailable(&error))?;
+        self.check_exists()
     }
 
     fn ended(&mut self, visit: &mut dyn FnMut(Version)) -> Result<(), StoreError> {
@@ -150,6 +171,7 @@ impl Store for PodStore {
 
     fn changes(&mut self) -> Result<Option<Vec<Update>>, StoreError> {
         let Some(changed) = self.changes.take() else { return Ok(None) };
+        self.check_exists()?;
         let mut updates = Vec::with_capacity(changed.len());
         for (path, document) in changed {
             if document.as_ref().is_some_and(|document| document.conflicts > 0) {
@@ -167,7 +189,7 @@ impl Store for PodStore {
     fn lookup(&mut self, id: VersionId) -> Result<Lookup, StoreError> {
         Ok(match self.versions().get(id).map_err(|error| unavailable(&error))? {
             Stored::Version(version) => Lookup::Found(version),
-            Stored::Tombstone => Lookup::Expired,
+            Stored::Tombstone => self.check_exists().map(|()| Lookup::Expired)?,
             Stored::Rejected(_) | Stored::Absent => Lookup::Missing,
         })
     }
@@ -217,6 +239,7 @@ impl Store for PodStore {
 
     fn commit(&mut self, changes: &[Change], now_ms: u64) -> Result<(), StoreError> {
         let _protects_contents = self.uploads.finish()?;
+        self.check_exists()?;
         // A file must reach the trash before `folder expire` can free a full disk.
         let only_deletes = changes.iter().all(|change| change.add.is_empty());
         let _reserve = only_deletes.then(|| self.replica.handle.store().borrow_reserve());

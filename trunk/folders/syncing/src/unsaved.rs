@@ -109,7 +109,7 @@ async fn save_one(node: &Node, entry: &Entry, events: Option<&Sender<WaitEvent>>
                 deadline = (Instant::now() + STALL).min(start + SAVING_MAX);
             }
             if let Some(events) = events {
-                let folder = entry.name.to_string();
+                let folder = entry.shown().to_owned();
                 drop(events.try_send(WaitEvent::Progress { folder, progress }));
             }
         }

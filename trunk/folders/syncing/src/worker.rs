@@ -10,6 +10,7 @@ mod view;
 pub(crate) use session::{config, open_store};
 pub(crate) use view::{Blocked, View, disk_warning};
 
+use crate::entry_upkeep;
 use crate::folders::Folders;
 use crate::list::{Entry, Key};
 use rhizome_api::{ApiError, Problem};
@@ -166,12 +167,17 @@ fn step(
 ) -> Result<Option<Box<Session>>, ApiError> {
     if entry.paused {
         drop(session);
+        // A paused folder reports no error.
+        drop(replica_of(node, entry, None).and_then(|it| entry_upkeep::follow(node, &it, entry)));
         worker.view.send_modify(|view| view.stop(inbox.requests, None));
         return Ok(None);
     }
     // A space reopens only after the session has released its closed replica.
     let session = session.filter(|session| !session.replica().is_closed());
     let replica = replica_of(node, entry, session.as_deref().map(Session::replica))?;
+    if !entry_upkeep::follow(node, &replica, entry)? {
+        return Ok(None);
+    }
     let config = session::prepare(&replica, entry)?;
     let mut session = match session.filter(|session| session.suits(&replica, entry, &config)) {
         Some(session) => session,

@@ -87,6 +87,40 @@ async fn the_release_syncs_a_folder_whose_versions_expire_once_all_pods_support_
     assert_eq!(run_json(&desk, &["alarm", "list"])["alarms"], json!([]));
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_release_syncs_a_renamed_folder_and_prevents_its_deletion() {
+    let Some(release) = std::env::var_os(VARIABLE).map(PathBuf::from) else {
+        return skip("run by `cargo verify mixed`");
+    };
+    let help = Command::new(&release).args(["folder", "delete", "--help"]).output().unwrap();
+    if help.status.success() {
+        return skip("the release can delete folders");
+    }
+    let world = World::new();
+    let mut cloud = world.host("cloud").await;
+    let mut laptop = Device::new(&world, world.node("laptop").await);
+    let mut desk = Device::new(&world, world.node("desk").await);
+    (cloud.program, desk.program) = (Some(release.clone()), Some(release));
+    tokio::join!(cloud.start(), laptop.start(), desk.start());
+    laptop.create("Ana", DeviceKind::Laptop).await;
+    add_peer(&laptop, &cloud).await;
+    link(&laptop, &desk, DeviceKind::Desktop).await;
+    laptop.add(&[]);
+    desk.join(&[]).await;
+    laptop.folder(&["rename", FOLDER, "papers"]);
+    laptop.files.write("plan", "first");
+    desk.files.receives("plan", "first").await;
+
+    let refused = laptop.attempt(&["folder", "delete", "papers"]).unwrap_err();
+    assert!(refused["exit"] == 6 && refused.to_string().contains("(desk)"), "{refused}");
+    desk.stop().await;
+    desk.program = None;
+    desk.start().await;
+    laptop.eventually(&["delete", "papers"], |_| true).await;
+    desk.eventually(&["list"], |list| list["deleted"][0]["name"] == "papers").await;
+    assert_eq!(desk.files.tree(), laptop.files.tree());
+}
+
 /// Whether a release reads write rules and expired files. Both came with `folder expire`.
 pub fn has_support_level_2(release: &Path) -> bool {
     Command::new(release).args(["folder", "expire", "--help"]).output().unwrap().status.success()

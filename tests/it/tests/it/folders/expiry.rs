@@ -19,7 +19,7 @@ const TRIP: &[&str] = &["--space", "Trip"];
 /// A round writes one file of two chunks and two small ones: a third of the quota.
 const ROUND_KIB: [usize; 3] = [1248, 400, 400];
 
-fn noise(kib: usize) -> Vec<u8> {
+pub fn noise(kib: usize) -> Vec<u8> {
     (0..kib).flat_map(|_| random::<1024>()).collect()
 }
 
@@ -30,12 +30,12 @@ pub fn stored(node: &Node) -> u64 {
     files.map(|(_, (_, bytes, _))| bytes).sum()
 }
 
-fn store_less_than(nodes: &[&Node], limit: u64) -> Result<(), String> {
+pub fn store_less_than(nodes: &[&Node], limit: u64) -> Result<(), String> {
     let sizes = Vec::from_iter(nodes.iter().map(|node| (&node.name, stored(node))));
     sizes.iter().all(|(_, bytes)| *bytes < limit).then_some(()).ok_or(format!("{sizes:?}"))
 }
 
-async fn shrink_below(nodes: &[&Node], limit: u64) {
+pub async fn shrink_below(nodes: &[&Node], limit: u64) {
     until("the space returns", PATIENCE, async || store_less_than(nodes, limit)).await;
 }
 
@@ -49,14 +49,14 @@ async fn assert_files_return(device: &Device, flags: &[&str]) {
 }
 
 /// Pods in this process, whose periodic tasks the test runs at times of its choice.
-struct Calendar {
-    pods: Vec<Pod>,
+pub struct Calendar {
+    pub pods: Vec<Pod>,
     now_ms: Cell<u64>,
 }
 
 impl Calendar {
     /// Restarts the nodes. The first one expires versions.
-    async fn take_over(nodes: [&mut Node; 3]) -> Self {
+    pub async fn take_over(nodes: [&mut Node; 3]) -> Self {
         let mut pods = Vec::new();
         for node in nodes {
             node.stop().await;
@@ -68,7 +68,7 @@ impl Calendar {
     }
 
     /// Runs the tasks once, after more than a grace period.
-    async fn advance(&self) {
+    pub async fn advance(&self) {
         let now_ms = self.now_ms.get() + 15 * DAY_MS;
         self.now_ms.set(now_ms);
         let replicas = |pod: &Pod| [pod.identities(), pod.spaces()].concat();

@@ -30,6 +30,25 @@ async fn only_its_own_origin_is_served(account: &Account) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_account_follows_its_folder_through_a_rename_and_a_deletion() {
+    let world = World::new();
+    let (laptop, account) = with_folder(&world).await;
+    laptop.files.write("plan", "first");
+    laptop.folder(&["wait"]);
+    laptop.folder(&["rename", "docs", "papers"]);
+    let other = Dir::create(world.dir().join("other"));
+    laptop.folder(&["add", other.as_str(), "--name", "docs"]);
+    for line in ["GET plan", "GET ../papers/plan"] {
+        assert_eq!(account.expect(line, 200).await.body, "first");
+    }
+    laptop.folder(&["delete", "papers"]);
+    assert!(!account.expect("PROPFIND ..", 207).await.body.contains("papers"));
+    account.expect("GET plan", 403).await;
+    laptop.folder(&["undelete", "papers"]);
+    account.expect("GET plan", 200).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_password_opens_only_its_grant_until_it_is_revoked() {
     let world = World::new();
     let (laptop, account) = with_folder(&world).await;

@@ -42,7 +42,7 @@ fn read_age(text: &str) -> Result<Duration, String> {
 }
 
 pub(super) async fn perform(args: ExpireArgs, context: &Context) -> Result<Exit, ApiError> {
-    let at = Location::of_folder(&args.named.folder, context).await?.scanned(context).await?;
+    let at = Location::of_any_folder(&args.named.folder, context).await?.scanned(context).await?;
     let older_than_ms = args.older_than.map(|age| age.as_millis() as u64);
     let request =
         |dry_run| ExpireRequest { folder: at.key(), trash: args.trash, older_than_ms, dry_run };

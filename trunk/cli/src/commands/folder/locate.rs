@@ -55,6 +55,23 @@ impl Location {
         Err(ApiError::new(Problem::USAGE, message).hint(format!("… {}", word(name))))
     }
 
+    /// Like [`Self::of_folder`], but leaves an unknown name to the pod, which also knows the deleted
+    /// folders.
+    pub(super) async fn of_any_folder(text: &str, context: &Context) -> Result<Self, ApiError> {
+        let client = context.client().await?;
+        let listed = client.call::<FolderList>(&Empty {}).await?.0;
+        // In another folder's directory, the name would count as a path in that folder.
+        let is_name = FolderName::parse(text).is_ok() && by_name(&listed.folders, text)?.is_none();
+        let is_deleted = listed.deleted.iter().any(|it| it.name == text || it.id == text);
+        match Self::of_folder(text, context).await {
+            found if is_name && (is_deleted || found.is_err()) => {
+                let unlisted = FolderStatus { id: text.to_owned(), ..FolderStatus::default() };
+                Ok(Self::new(client, unlisted, String::new()))
+            }
+            found => found,
+        }
+    }
+
     /// Lets the pod save changes that were just made on disk, and refreshes the status.
     pub(super) async fn scanned(mut self, context: &Context) -> Result<Self, ApiError> {
         let answer = wait::quietly(&self, Some(SCAN_TIMEOUT), context).await?;

@@ -4,7 +4,7 @@
 //! contents. The next daily pass deletes nothing before that release, or devices that connect in
 //! turns would never attest the last deletion.
 
-use super::{in_slices, rescue, sweep};
+use super::{deleted_folders, in_slices, rescue, sweep};
 use crate::identity::Identity;
 use crate::identity::device::describe;
 use crate::snapshot::retention::explain;
@@ -12,7 +12,7 @@ use crate::{api_error, snapshot};
 use rhizome_api::ApiError;
 use rhizome_api::folder::ExpireAnswer;
 use rhizome_engine::{FileExpiry, RetentionClock};
-use rhizome_handlers::files::{Expiry, Versions, folder_info, folders};
+use rhizome_handlers::files::{Expiry, Versions, all_folders, folder_info};
 use rhizome_home::IdentityHome;
 use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_home::json_file::{Content, JsonFile};
@@ -147,7 +147,7 @@ pub(crate) async fn check(identity: &Identity, now_ms: u64) -> Result<(), ApiErr
 async fn daily_pass(identity: &Identity, now_ms: u64) -> Result<Option<String>, ApiError> {
     let look = identity.handle.look(|it, _| (it.applied(), it.is_current()));
     let (schedule, (applied, is_current)) = (&identity.collector.expiry, look.await?);
-    let folders = block_in_place(|| folders(identity))?;
+    let folders = block_in_place(|| all_folders(identity))?;
     let Some(days_max) = folders.iter().map(|it| folder_info(it).keep_days).max() else {
         return Ok(None);
     };
@@ -176,7 +176,10 @@ async fn daily_pass(identity: &Identity, now_ms: u64) -> Result<Option<String>, 
     let mut has_deleted = false;
     for folder in &folders {
         if let Some(position) = stored.days.known_for(folder_info(folder).keep_days, now_ms) {
-            let expiry = Expiry { confirmed_by: Some(position), ..Expiry::default() };
+            let expiry = match deleted_folders::is_due(identity, folder, position).await? {
+                true => Expiry { whole_folder: true, ..Expiry::default() },
+                false => Expiry { confirmed_by: Some(position), ..Expiry::default() },
+            };
             let versions = Versions::new(identity, folder.id());
             has_deleted |= expiry.select(versions)?.delete(versions).await?;
         }

@@ -8,7 +8,7 @@ use rhizome_api::format::counted;
 use rhizome_api::{ApiError, DeviceKind, Problem};
 use rhizome_block::tree::WINDOW;
 use rhizome_block::{Block, Cid};
-use rhizome_handlers::files::{Versions, folders};
+use rhizome_handlers::files::{Versions, all_folders};
 use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_identity::DeviceId;
 use rhizome_replica::{Message, listed_file_sets};
@@ -37,7 +37,7 @@ pub async fn last_copies(
     leaving: DeviceId,
 ) -> Result<Option<String>, ApiError> {
     let (placement, mut parts) = (Placement::of_remote(identity).await?, Vec::new());
-    for folder in if placement.is_empty() { Vec::new() } else { folders(identity)? } {
+    for folder in if placement.is_empty() { Vec::new() } else { all_folders(identity)? } {
         let (mut files, mut old) = (0, 0);
         Versions::new(identity, folder.id()).each(&mut |version| {
             if let Ok(version) = version

@@ -11,7 +11,7 @@ use crate::identity::pins;
 use rhizome_api::{ApiError, DeviceKind};
 use rhizome_block::Cid;
 use rhizome_files::{FolderId, Version};
-use rhizome_handlers::files::{Versions, folders};
+use rhizome_handlers::files::{Versions, all_folders};
 use rhizome_home::blocking::block_in_place;
 use rhizome_identity::DeviceId;
 use rhizome_schema::BlobRef;
@@ -251,7 +251,7 @@ pub fn count_missing_current(identity: &Identity, facts: &Facts) -> Result<u64, 
 }
 
 /// Whether all of these attachments are old versions that only a directory ever had. No backup can
-/// get them any more, and status has warned of that. It blocks.
+/// get them any more, and status has warned of that. Files of deleted folders count too. It blocks.
 ///
 /// # Errors
 ///
@@ -262,7 +262,8 @@ pub fn are_overwritten(
     roots: &BTreeSet<Cid>,
 ) -> Result<bool, ApiError> {
     let (_, directory_only) = missing(identity, facts)?;
-    Ok(roots.iter().all(|root| directory_only.contains_key(root))
+    let deleted = super::references::only_in_deleted_folders(identity, roots)?;
+    Ok(roots.iter().all(|root| directory_only.contains_key(root) || deleted.contains(root))
         && pass(identity, roots, &[], &mut |_, _| {})? == 0)
 }
 
@@ -279,7 +280,7 @@ fn pass(
     visit: &mut dyn FnMut(FolderId, &Version),
 ) -> Result<u64, ApiError> {
     let (mut current, mut old) = (BTreeSet::new(), BTreeSet::new());
-    for folder in folders(identity)? {
+    for folder in all_folders(identity)? {
         let id = folder.id();
         let is_wanted = wanted.contains(&id);
         if !is_wanted && missing.is_empty() {
@@ -290,7 +291,8 @@ fn pass(
             if let Some(content) = &version.content
                 && missing.contains(&content.link)
             {
-                let roots = if version.is_current() { &mut current } else { &mut old };
+                let is_current = version.is_current() && !folder.is_deleted();
+                let roots = if is_current { &mut current } else { &mut old };
                 roots.insert(content.link);
             }
             if is_wanted && version.is_current() {

@@ -3,7 +3,7 @@
 use crate::Identity;
 use rhizome_api::ApiError;
 use rhizome_block::Cid;
-use rhizome_handlers::files::{Versions, folders};
+use rhizome_handlers::files::{Versions, all_folders, folders};
 use std::collections::BTreeSet;
 
 /// The matching versions of one folder.
@@ -43,4 +43,23 @@ pub fn references(identity: &Identity, roots: &BTreeSet<Cid>) -> Result<Vec<Refe
         }
     }
     Ok(found)
+}
+
+/// The `roots` that a deleted folder refers to, and no other folder does. It blocks.
+pub(super) fn only_in_deleted_folders(
+    identity: &Identity,
+    roots: &BTreeSet<Cid>,
+) -> Result<BTreeSet<Cid>, ApiError> {
+    let (all, mut deleted, mut used) = (all_folders(identity)?, BTreeSet::new(), BTreeSet::new());
+    if all.iter().all(|folder| !folder.is_deleted()) {
+        return Ok(deleted);
+    }
+    for folder in all {
+        let found = if folder.is_deleted() { &mut deleted } else { &mut used };
+        Versions::new(identity, folder.id()).each(&mut |version| {
+            let root = version.ok().and_then(|it| it.content).map(|it| it.link);
+            found.extend(root.filter(|root| roots.contains(root)));
+        })?;
+    }
+    Ok(&deleted - &used)
 }

@@ -6,7 +6,7 @@ use crate::identity::Identity;
 use crate::{Caller, api_error, snapshot};
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, Mutation};
-use rhizome_handlers::files::{APP, ExpiredVersion, folders};
+use rhizome_handlers::files::{APP, ExpiredVersion, all_folders};
 use rhizome_handlers::write::{Wait, write_own};
 use rhizome_home::blocking::block_in_place;
 use rhizome_log::Position;
@@ -34,7 +34,7 @@ impl Fingerprints {
         if may.await? == Err(ReleaseObstacle::NotAdmin) {
             return Ok(found);
         }
-        for folder in block_in_place(|| folders(identity))? {
+        for folder in block_in_place(|| all_folders(identity))? {
             let collection = ExpiredVersion::collection(folder.id());
             block_in_place(|| {
                 let walk = Walk::new(identity.handle.index(), APP, Some(&collection), None);

@@ -3,7 +3,7 @@
 //! A request names no content id, so access to the document decides access to the contents.
 
 use super::content::{Blocks, encode};
-use super::{APP, folders};
+use super::{APP, all_folders};
 use crate::Context;
 use rhizome_api::file::AttachmentRequest;
 use rhizome_api::files::ReadAnswer;
@@ -44,8 +44,9 @@ fn check_vault_links(context: &dyn Context) -> Result<(), ApiError> {
     if context.check_write(DEFAULT_APP, &rhizome_request::collection(NOTES)?).is_err() {
         return Ok(());
     }
-    let all = folders(&*context.replica()?)?.into_iter().chain(folders(&*context.person()?)?);
-    let mut vaults = all.filter(|folder| folder.notes);
+    let all =
+        all_folders(&*context.replica()?)?.into_iter().chain(all_folders(&*context.person()?)?);
+    let mut vaults = all.filter(|folder| folder.notes && !folder.purged);
     vaults.try_for_each(|vault| context.check_read(APP, &vault.id().versions())).map_err(|_| {
         let message = "cannot read the attachment: the notes are in a synced folder, so this \
             needs read-only access to notes, or access to that folder";

@@ -1,7 +1,7 @@
 //! Deletes the documents of ended versions. Garbage collection then frees their contents.
 //! Each leaves a fingerprint, by which a join recognizes an old copy of its file.
 
-use super::{Versions, Writer, notes};
+use super::{FolderChange, Versions, Writer, change_folder, notes, stored_folder};
 use crate::Rows;
 use crate::write::Wait;
 use rhizome_api::ApiError;
@@ -20,6 +20,8 @@ pub struct Expiry {
     pub ended_before_ms: Option<u64>,
     /// Only those of deleted files.
     pub only_trash: bool,
+    /// Current versions too. Deleting them deletes the folder permanently.
+    pub whole_folder: bool,
 }
 
 /// The versions that an [`Expiry`] has selected.
@@ -29,16 +31,18 @@ pub struct Expired {
     documents: Vec<VersionId>,
     versions: Vec<ExpiredVersion>,
     bytes: u64,
+    whole_folder: bool,
 }
 
 impl Expiry {
-    /// Selects among a folder's versions. It never selects a current or an invalid one.
+    /// Selects among a folder's versions. It never selects an invalid one.
     ///
     /// # Errors
     ///
     /// Fails if the index is unreadable.
     pub fn select(self, versions: Versions<'_>) -> Result<Expired, ApiError> {
         let (mut expired, mut selected) = (Expired::default(), Vec::new());
+        expired.whole_folder = self.whole_folder;
         let (mut existing, mut retained) = (BTreeSet::new(), BTreeSet::new());
         if self.only_trash {
             notes::each(versions, &mut |note| existing.extend([note.file]))?;
@@ -81,7 +85,7 @@ impl Expiry {
 
     fn selects(self, version: &Version, record: &Record) -> bool {
         let is_confirmed = |by| record.pending == 0 && record.at.is_some_and(|at| at <= by);
-        !version.is_current()
+        (self.whole_folder || !version.is_current())
             && self.confirmed_by.is_none_or(is_confirmed)
             && self.ended_before_ms.is_none_or(|ms| version.until_ms < ms)
     }
@@ -100,20 +104,35 @@ impl Expired {
         self.bytes
     }
 
-    /// Writes the fingerprints, then deletes the documents. Returns whether there were any.
+    /// Writes the fingerprints, or marks the folder as permanently deleted, and then deletes the
+    /// documents. Returns whether there were any.
     ///
     /// # Errors
     ///
     /// Fails if the replica refuses a write. Earlier batches stay deleted.
     pub async fn delete(&self, versions: Versions<'_>) -> Result<bool, ApiError> {
         let mut writer = Writer::new(versions, 0);
-        for records in self.versions.chunks(ExpiredVersion::PER_DOCUMENT_MAX) {
-            writer.add_expired(records).await?;
+        if self.whole_folder {
+            self.purge(versions).await?;
+        } else {
+            for records in self.versions.chunks(ExpiredVersion::PER_DOCUMENT_MAX) {
+                writer.add_expired(records).await?;
+            }
         }
         for id in &self.documents {
             writer.delete(*id).await?;
         }
         writer.finish(Wait::of(None, None)).await.map(|()| !self.documents.is_empty())
+    }
+
+    /// A pod that saw a tombstone without the flag would remove the file from its disk. So the flag
+    /// precedes the tombstones in this device's log, even if another device has written it.
+    async fn purge(&self, versions: Versions<'_>) -> Result<(), ApiError> {
+        let (replica, id) = (versions.replica(), versions.folder());
+        if self.documents.is_empty() && stored_folder(replica, id)?.is_none_or(|it| it.purged) {
+            return Ok(());
+        }
+        change_folder(replica, id, FolderChange::Purge).await
     }
 }
 

@@ -19,29 +19,90 @@ pub(super) enum Use {
     Write,
 }
 
-/// All valid folders of a replica, sorted by name.
+/// The valid folders of a replica that are not deleted, sorted by their unique names.
 ///
 /// # Errors
 ///
 /// Fails if the index is unreadable.
 pub fn folders(replica: &dyn Platform) -> Result<Vec<Folder>, ApiError> {
+    let mut found = all_folders(replica)?;
+    found.retain(|folder| !folder.is_deleted());
+    Ok(found)
+}
+
+/// Like [`folders`], with the deleted ones. Their names may repeat.
+///
+/// # Errors
+///
+/// Fails if the index is unreadable.
+pub fn all_folders(replica: &dyn Platform) -> Result<Vec<Folder>, ApiError> {
     let (collection, index) = (rhizome_request::collection(FOLDERS)?, replica.index());
     let mut found = Vec::new();
     Walk::new(index, APP, Some(&collection), None).each(|path, record| {
         found.extend(record.value.and_then(|fields| Folder::from_fields(path.id(), &fields).ok()));
         true
     })?;
+    rhizome_files::distinguish(&mut found);
     found.shared_sort_by(|one, other| one.name.cmp(&other.name));
     Ok(found)
 }
 
-/// The folder with this id, or else with this name.
+/// The folder with this id, or else with this name, unless it is deleted.
 ///
 /// # Errors
 ///
-/// Fails if the name is invalid, or the folder's document is unreadable.
+/// Fails if the name is invalid, or the index is unreadable.
 pub fn find_folder(replica: &dyn Platform, name_or_id: &str) -> Result<Option<Folder>, ApiError> {
-    read(replica.index(), id_of(replica.index(), name_or_id)?)
+    let (all, name) = (folders(replica)?, folder_name(name_or_id)?);
+    let by_id = all.iter().find(|it| name_or_id.parse() == Ok(it.id()));
+    Ok(by_id.or_else(|| all.iter().find(|it| it.name == name)).cloned())
+}
+
+/// The document of a folder, also of a deleted one.
+///
+/// # Errors
+///
+/// Fails if it is unreadable.
+pub fn stored_folder(replica: &dyn Platform, id: FolderId) -> Result<Option<Folder>, ApiError> {
+    read(replica.index(), id)
+}
+
+/// The folder with this name, or else an unsaved one with the first id that was never used. Devices
+/// that know the same folders choose the same id.
+///
+/// # Errors
+///
+/// Fails if a folder's document is unreadable.
+pub fn folder_named(replica: &dyn Platform, name: &FolderName) -> Result<Folder, ApiError> {
+    if let Some(existing) = folders(replica)?.into_iter().find(|it| it.name == *name) {
+        return Ok(existing);
+    }
+    let (mut folder, mut number) = (Folder::new(name.clone()), 1_u32);
+    while read(replica.index(), folder.id())?.is_some() {
+        number += 1;
+        folder.origin = name.with_suffix(&number.to_string());
+    }
+    Ok(folder)
+}
+
+/// The id of the folder that a request means by `name`, which need not exist. For an app, a renamed
+/// folder also keeps its first name, and folders outside the grant do not count.
+///
+/// # Errors
+///
+/// Fails if the name is invalid, or a folder's document is unreadable.
+pub fn folder_id(
+    context: &dyn Context,
+    replica: &dyn Platform,
+    name: &str,
+) -> Result<FolderId, ApiError> {
+    let (mut granted, name) = (folders(replica)?, folder_name(name)?);
+    granted.retain(|folder| check(context, folder.id(), Use::Read).is_ok());
+    let by_origin = || granted.iter().find(|it| it.origin == name && context.grant().is_some());
+    match granted.iter().find(|it| it.name == name).or_else(by_origin) {
+        Some(folder) => Ok(folder.id()),
+        None => Ok(folder_named(replica, &name)?.id()),
+    }
 }
 
 /// Creates a folder, or merges the settings that `folder` has into it.
@@ -50,7 +111,9 @@ pub fn find_folder(replica: &dyn Platform, name_or_id: &str) -> Result<Option<Fo
 ///
 /// Fails if the replica refuses the write.
 pub async fn save_folder(replica: &dyn Platform, folder: &Folder) -> Result<(), ApiError> {
-    let batch = Batch::new(vec![Mutation::merge(folder.id().document(), folder.to_fields())]);
+    let is_new = read(replica.index(), folder.id())?.is_none();
+    let fields = if is_new { folder.to_fields() } else { folder.settings() };
+    let batch = Batch::new(vec![Mutation::merge(folder.id().document(), fields)]);
     write::write_own(replica, APP, &batch, Wait::of(None, None)).await.map(drop)
 }
 
@@ -84,11 +147,13 @@ pub(crate) async fn create(
     context: &dyn Context,
     request: CreateRequest,
 ) -> Result<FolderInfo, ApiError> {
-    let (replica, folder) = (&*context.replica()?, Folder::new(folder_name(&request.name)?));
-    check(context, folder.id(), Use::Write)?;
-    if let Some(existing) = read(replica.index(), folder.id())? {
+    let replica = &*context.replica()?;
+    let id = folder_id(context, replica, &request.name)?;
+    check(context, id, Use::Write)?;
+    if let Some(existing) = read(replica.index(), id)? {
         return Ok(folder_info(&existing));
     }
+    let folder = folder_named(replica, &folder_name(&request.name)?)?;
     save_folder(replica, &folder).await?;
     Ok(folder_info(&folder))
 }
@@ -101,9 +166,12 @@ pub(super) fn open<'a>(
     name_or_id: &str,
     usage: Use,
 ) -> Result<Versions<'a>, ApiError> {
-    let id = id_of(replica.index(), name_or_id)?;
+    let id = match name_or_id.parse() {
+        Ok(id) if read(replica.index(), id)?.is_some() => id,
+        _ => folder_id(context, replica, name_or_id)?,
+    };
     check(context, id, usage)?;
-    if read(replica.index(), id)?.is_none() {
+    if read(replica.index(), id)?.is_none_or(|folder| folder.is_deleted()) {
         let message = format!("there is no folder `{name_or_id}`");
         return Err(ApiError::new(Problem::FILE_NOT_FOUND, message).hint("rhizome folder list"));
     }
@@ -138,13 +206,6 @@ pub(super) fn read(index: &dyn Index, id: FolderId) -> Result<Option<Folder>, Ap
     Folder::from_fields(document.path.id(), &document.fields).map(Some).map_err(|error| {
         ApiError::new(Problem::FORMAT, format!("cannot read folder {id}: {error}"))
     })
-}
-
-fn id_of(index: &dyn Index, name_or_id: &str) -> Result<FolderId, ApiError> {
-    match name_or_id.parse() {
-        Ok(id) if read(index, id)?.is_some() => Ok(id),
-        _ => Ok(FolderId::of(&folder_name(name_or_id)?)),
-    }
 }
 
 fn check(context: &dyn Context, id: FolderId, usage: Use) -> Result<(), ApiError> {

@@ -1,14 +1,22 @@
 //! Makes the current files of folders searchable by name and directory.
 
+use crate::Platform;
+use crate::files::stored_folder;
 use rhizome_api::search::FileLocation;
 use rhizome_doc::search::Content;
 use rhizome_files::{APP, Kind, UNTIL_MAX};
-use rhizome_schema::{DocPath, Fields, Value};
+use rhizome_schema::{CollectionPath, DocPath, Fields, Value};
 
 /// The folder and path of a result, if it is a file version.
 pub(super) fn location(app: &str, document: &DocPath, fields: &Fields) -> Option<FileLocation> {
     let path = current_path(fields).filter(|_| app == APP)?.to_owned();
     Some(FileLocation { folder: document.segments().nth(1)?.to_owned(), path })
+}
+
+/// Whether a collection belongs to a deleted folder.
+pub(super) fn is_deleted(replica: &dyn Platform, app: &str, path: &CollectionPath) -> bool {
+    let id = path.as_str().split('/').nth(1).filter(|_| app == APP).and_then(|id| id.parse().ok());
+    id.is_some_and(|id| matches!(stored_folder(replica, id), Ok(Some(it)) if it.is_deleted()))
 }
 
 pub(super) fn file_content(fields: &Fields) -> Option<Content<'_>> {

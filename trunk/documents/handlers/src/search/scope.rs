@@ -125,6 +125,7 @@ impl<'a> Scope<'a> {
             for (path, documents) in walk::collections(rows, &app)? {
                 let path = collection(&path)?;
                 if self.covers(&app, &path)
+                    && !super::files::is_deleted(self.replica(place), &app, &path)
                     && let Some(visible) = self.visible(place, &app, &path)
                 {
                     let index = SearchIndex::new(&app, path, extractor(&app));

@@ -33,7 +33,7 @@ impl Round<'_> {
             && heads.contains(entry.version.id)
             && !heads.is_private(entry.version.id)
             && !is_note
-            && !self.config.read_only
+            && self.config.saves()
             && !self.disk.creates_private()
     }
 
@@ -62,7 +62,10 @@ impl Round<'_> {
 
     /// Makes `path` private if the current version `id` is. The scan records its new stamp.
     pub(super) fn tighten(&mut self, path: &RelPath, id: VersionId) {
-        if self.state.trees.heads.is_private(id) && self.disk.make_private(path) {
+        if self.config.writes_disk()
+            && self.state.trees.heads.is_private(id)
+            && self.disk.make_private(path)
+        {
             self.requests.touch(path.clone(), false);
         }
     }

@@ -1,5 +1,6 @@
 //! `folder.add`: checks a directory, then previews or starts its sync.
 
+use super::lifecycle::forget_deleted;
 use super::mark::mark;
 use super::{forget, selection};
 use crate::catalog::{self, Known};
@@ -12,9 +13,9 @@ use crate::worker::{self, Blocked};
 use rhizome_api::folder::{AddAnswer, AddRequest, FolderStatus, Mode, Preview};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_directory::{Directory, read_marker};
-use rhizome_files::{Folder, FolderId};
+use rhizome_files::FolderId;
 use rhizome_folder::{Action, Config, Engine, Observer, Pause};
-use rhizome_handlers::files::{find_folder, folder_name, save_folder};
+use rhizome_handlers::files::{folder_name, folder_named, save_folder, stored_folder};
 use rhizome_home::blocking::block_in_place;
 use rhizome_node::{Caller, Identity, Node, api_error};
 use rhizome_replica::Replica;
@@ -45,13 +46,14 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
     }
 
     let editing = folders.lock().await;
+    forget_deleted(caller).await?;
     let (mut entry, moved) = block_in_place(|| identify(caller, wanted, &request))?;
     let replica = worker::replica_of(node, &entry, None)?;
     let (stored, condition) =
-        (find_folder(&*replica, &entry.id().to_string())?, Condition::of(&replica).await?);
-    let mut folder = stored.clone().unwrap_or_else(|| Folder::new(entry.name.clone()));
+        (stored_folder(&*replica, entry.id())?, Condition::of(&replica).await?);
+    let mut folder = stored.clone().unwrap_or_else(|| entry.new_folder());
     if entry.notes && !folder.notes {
-        block_in_place(|| rhizome_handlers::files::check_vault(&*replica, &entry.name))?;
+        block_in_place(|| rhizome_handlers::files::check_vault(&*replica, &folder.name))?;
         folder.notes = true;
     }
     let is_new = stored.as_ref() != Some(&folder);
@@ -143,6 +145,7 @@ fn entry_of(caller: &Caller, request: &AddRequest) -> Result<Entry, ApiError> {
         identity: caller.person()?.id().to_string(),
         space: replica.is_space().then(|| replica.id().to_string()),
         name: name.map_err(|error| error.hint("choose a name with --name"))?,
+        label: None,
         dir,
         notes: request.notes,
         only: selection(&request.only)?,
@@ -161,6 +164,13 @@ fn identify(
 ) -> Result<(Entry, Option<Entry>), ApiError> {
     let (node, is_named) = (caller.node(), request.name.is_some());
     let mut list = List::clone(&*Folders::of(node).checked_list()?);
+    // Without `--name`, a directory stays with its folder after that was renamed.
+    let is_synced = |old: &&Entry| !is_named && old.is_same_folder(&entry) && old.dir == entry.dir;
+    let folder = match list.folders.iter().find(is_synced) {
+        Some(old) => old.new_folder(),
+        None => folder_named(&*caller.identity()?, &entry.name)?,
+    };
+    entry.set_folder(&folder);
     let marked = |dir: &Path| read_marker(dir).ok().flatten().map(|marker| marker.folder);
     let marker = marked(&entry.dir);
     let has_moved = |old: &Entry| {
@@ -171,7 +181,8 @@ fn identify(
     let moved = list.folders.iter().position(has_moved).map(|at| list.folders.remove(at));
     let pod = resolve(node.dir()).map_err(|error| unusable(node.dir(), &error))?;
     if let Some(old) = &moved {
-        (entry.name, entry.space) = (old.name.clone(), old.space.clone());
+        entry.set_folder(&old.new_folder());
+        entry.space.clone_from(&old.space);
     }
     let repeated = list.check(&entry, &pod)?;
     match repeated.or(moved.as_ref()) {
@@ -189,7 +200,6 @@ fn identify(
 }
 
 /// Refuses to create a folder from a directory's name if the user probably means an existing one.
-/// Folders cannot be deleted, so that mistake would last.
 fn check_unambiguous(
     caller: &Caller,
     entry: &Entry,
@@ -197,15 +207,18 @@ fn check_unambiguous(
 ) -> Result<(), ApiError> {
     let known = catalog::all(caller.node(), &caller.person()?)?;
     let is_it =
-        |it: &Known| it.folder.name == entry.name && it.space_id() == entry.space.as_deref();
+        |it: &Known| it.folder.origin == entry.name && it.space_id() == entry.space.as_deref();
     if known.iter().any(is_it) {
         return Ok(());
     }
     let is_meant = |it: &&Known| {
-        Some(it.folder.id()) == marker || entry.space.is_none() && it.folder.name == entry.name
+        let was_renamed =
+            it.folder.origin.as_str() == entry.shown() && it.space_id() == entry.space.as_deref();
+        let is_in_space = entry.space.is_none() && it.folder.name.as_str() == entry.shown();
+        Some(it.folder.id()) == marker || was_renamed || is_in_space
     };
     let Some(meant) = known.iter().find(is_meant) else { return Ok(()) };
-    let (dir, name) = (entry.dir.to_string_lossy(), entry.name.as_str());
+    let (dir, name) = (entry.dir.to_string_lossy(), entry.shown());
     let message = format!("cannot tell whether {dir} should join the folder {}", meant.label());
     let hint = format!(
         "to create a separate folder, add --name {}; to join: rhizome folder add {} --name {}",
@@ -240,7 +253,7 @@ fn check_allowed(entry: &Entry, condition: &Condition, is_new: bool) -> Result<(
         }
         _ => return Ok(()),
     };
-    let message = format!("cannot add the folder {}: {message}", entry.name);
+    let message = format!("cannot add the folder {}: {message}", entry.shown());
     Err(ApiError::new(Problem::NOT_PERMITTED, message).hint("rhizome folder list"))
 }
 

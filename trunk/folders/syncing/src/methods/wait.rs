@@ -47,13 +47,15 @@ async fn settle(node: &Node, entry: &Entry, events: &Sender<WaitEvent>) -> Resul
     loop {
         let (view, list) = (views.borrow_and_update().clone(), folders.list());
         let Some(entry) = list.get(entry.key).filter(|_| !view.has_ended) else {
-            let message = format!("the folder {} stopped syncing", entry.name);
+            let message = format!("the folder {} stopped syncing", entry.shown());
             return Err(ApiError::new(Problem::INTERRUPTED, message));
         };
         if let Some(progress) = view.progress.filter(|_| view.progress != shown) {
             shown = view.progress;
             // A slow reader skips states.
-            drop(events.try_send(WaitEvent::Progress { folder: entry.name.to_string(), progress }));
+            drop(
+                events.try_send(WaitEvent::Progress { folder: entry.shown().to_owned(), progress }),
+            );
         }
         let is_served = view.served >= request;
         match view.obstacle(entry).filter(|_| is_served) {

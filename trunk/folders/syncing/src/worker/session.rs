@@ -10,7 +10,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_directory::Directory;
 use rhizome_files::{Folder, KEEP_DAYS_DEFAULT, RelPath};
 use rhizome_folder::{Config, Engine, Limits, Observer, Progress, Report, Store};
-use rhizome_handlers::files::{find_folder, save_folder};
+use rhizome_handlers::files::{save_folder, stored_folder};
 use rhizome_home::blocking::lock;
 use rhizome_home::clock;
 use rhizome_node::file_cache::Lease;
@@ -84,11 +84,12 @@ pub(crate) fn config(entry: &Entry, folder: &Folder, condition: &Condition) -> C
 pub(super) fn prepare(replica: &Identity, entry: &Entry) -> Result<Config, ApiError> {
     let runtime = runtime::Handle::current();
     let condition = runtime.block_on(Condition::of(replica))?;
-    let stored = find_folder(replica, &entry.id().to_string())?;
-    let mut folder = stored.clone().unwrap_or_else(|| Folder::new(entry.name.clone()));
+    let stored = stored_folder(replica, entry.id())?;
+    let mut folder = stored.clone().unwrap_or_else(|| entry.new_folder());
     folder.notes |= entry.notes;
     mode::check_folder(entry, &folder)?;
-    if stored.as_ref() != Some(&folder) && condition.pause.is_none() && !condition.is_read_only {
+    let may_write = condition.pause.is_none() && !condition.is_read_only && !folder.is_deleted();
+    if stored.as_ref() != Some(&folder) && may_write {
         runtime.block_on(save_folder(replica, &folder))?;
     }
     Ok(config(entry, &folder, &condition))

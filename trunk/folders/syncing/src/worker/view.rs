@@ -106,7 +106,7 @@ impl Blocked {
     }
 
     pub fn of(pause: &Pause, entry: &Entry) -> Self {
-        let (dir, name) = (entry.dir.to_string_lossy(), word(entry.name.as_str()));
+        let (dir, name) = (entry.dir.to_string_lossy(), word(entry.shown()));
         let space = entry.space.as_ref().map(|id| format!(" --space {id}")).unwrap_or_default();
         if entry.read_only && *pause == Pause::MarkerMissing {
             let reason = "the directory is missing or empty; the disk may not be mounted".into();

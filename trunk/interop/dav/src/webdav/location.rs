@@ -28,7 +28,7 @@ impl Location {
             return Ok(None);
         }
         let (name, rest) = text.split_once('/').unwrap_or((text, ""));
-        let folder = FolderId::of(&files::folder_name(name)?);
+        let folder = files::folder_id(session.context(), &**session.identity(), name)?;
         session.context().check_read(APP, &folder.versions())?;
         servable_folder(&**session.identity(), &folder.to_string())?;
         Ok(Some(Self { folder, path: files::parse_scope(rest)? }))
