@@ -47,6 +47,7 @@ test('content is edited in the console', { skip }, async (t) => {
     await keepOffline(tab, await newPhone(t, browser, { 'pods.test': host.port }), host, dir);
   });
   await t.test('an unrelated directory asks before it joins', () => mergeUnrelated(tab, pod, dir));
+  await t.test('a folder is renamed, deleted and restored', () => deleteFolder(tab, pod, dir));
 });
 
 async function editContact(tab, pod) {
@@ -219,6 +220,22 @@ async function mergeUnrelated(tab, pod, dir) {
   await form.sees('no file in common with the folder');
   await form.click('Merge their files');
   await tab.sees(`with ${dir}`);
+}
+
+async function deleteFolder(tab, pod, dir) {
+  const form = await tab.openDialog('Rename folder', 'Rename Stuff');
+  await form.fill({ Name: 'Things' });
+  await form.click('Rename');
+  await closed(tab);
+  await tab.root.getByRole('heading', { name: 'Things' }).waitFor();
+  await tab.confirm('Delete folder', 'Delete Things?', 'Delete');
+  await tab.sees('Deleted ·');
+  assert.equal(await readFile(join(dir, 'recipe.txt'), 'utf8'), 'Soup');
+  await tab.audit('deleted-folders');
+  await tab.click('Restore');
+  await open(tab, 'Things');
+  await tab.sees('recipe.txt');
+  assert.equal((await pod.ask('folder.list')).deleted, undefined);
 }
 
 async function keepOffline(laptop, phone, host, dir) {

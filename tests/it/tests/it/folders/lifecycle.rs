@@ -1,10 +1,13 @@
 //! Renaming, deleting and undeleting folders. No disk ever loses a file to them.
 
+use super::cache::{evicts_all, hosted};
 use super::expiry::{Calendar, noise, shrink_below, store_less_than, stored};
 use super::harness::{Device, Dir, FOLDER, converge, pair, single};
 use crate::quota::limit;
 use crate::spaces::{admit, refused, run, trip};
 use crate::support::{PATIENCE, World, until};
+use rhizome_api::DataSearchRanked;
+use rhizome_api::search::SearchRequest;
 use serde_json::Value as Json;
 use std::time::Duration;
 
@@ -17,6 +20,12 @@ async fn lists(device: &Device, folders: &[&str], deleted: &[&str]) {
     let holds =
         |list: &Json| names(list, "folders") == folders && names(list, "deleted") == deleted;
     device.eventually(&["list"], holds).await;
+}
+
+async fn search(device: &Device, words: &str) -> u64 {
+    let request =
+        SearchRequest { words: words.to_owned(), ranked: true, ..SearchRequest::default() };
+    device.ask::<DataSearchRanked>(&request).await.found
 }
 
 /// Waits until the pod has let go of its directory, without any request that could prompt it.
@@ -78,7 +87,7 @@ async fn a_deleted_folder_leaves_every_list_but_no_disk_and_comes_back_whole() {
     laptop.files.write("old/letter", "Dear Ben");
     let tree = converge(&[&laptop.files, &desk.files]).await;
     laptop.folder(&["wait"]);
-    assert!(run(&laptop, "data search letter").to_string().contains("old/letter"));
+    assert_eq!(search(&laptop, "letter").await, 1);
     assert_eq!(laptop.folder(&["delete", FOLDER, "--dry-run"])["files_not_here"], 0);
     let unconfirmed = laptop.command(&["folder", "delete", FOLDER, "--no-input"]).output().unwrap();
     assert!(!unconfirmed.status.success());
@@ -91,7 +100,7 @@ async fn a_deleted_folder_leaves_every_list_but_no_disk_and_comes_back_whole() {
         assert_eq!(device.files.tree(), tree);
         assert!(device.status().await.holdings.iter().all(|it| it.kind != "folder"));
     }
-    assert!(!run(&laptop, "data search letter").to_string().contains("old/letter"));
+    assert_eq!(search(&laptop, "letter").await, 0);
     assert_eq!(laptop.folder(&["expire", FOLDER])["versions"], 0, "current files stay");
 
     // The name is free, so undeleting has to wait for it.
@@ -193,4 +202,22 @@ async fn deleting_a_vault_leaves_its_notes() {
     device.add(&["--notes"]);
     device.folder(&["wait"]);
     assert_eq!(device.files.tree(), tree);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_is_complete_without_the_unreachable_files_of_a_deleted_folder() {
+    let world = World::new();
+    let (laptop, mut cloud) = hosted(&world).await;
+    laptop.files.write("video", noise(1500));
+    laptop.add(&[]);
+    evicts_all(&laptop).await;
+    laptop.folder(&["remove", FOLDER]);
+    run(&laptop, "data settle");
+    cloud.stop().await;
+    let back_up =
+        |name| laptop.attempt(&["backup", "create", world.dir().join(name).to_str().unwrap()]);
+    assert_eq!(back_up("before.car").unwrap_err()["exit"], 9);
+    assert_eq!(laptop.folder(&["delete", FOLDER])["files_not_here"], 1);
+    back_up("after.car").unwrap();
+    assert_eq!(laptop.status().await.storage.attachments_missing, 0);
 }

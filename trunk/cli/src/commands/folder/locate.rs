@@ -55,8 +55,8 @@ impl Location {
         Err(ApiError::new(Problem::USAGE, message).hint(format!("… {}", word(name))))
     }
 
-    /// Like [`Self::of_folder`], but leaves an unknown name to the pod, which also knows the deleted
-    /// folders.
+    /// Like [`Self::of_folder`], but leaves an unknown name to the pod, which also knows the
+    /// deleted folders.
     pub(super) async fn of_any_folder(text: &str, context: &Context) -> Result<Self, ApiError> {
         let client = context.client().await?;
         let listed = client.call::<FolderList>(&Empty {}).await?.0;

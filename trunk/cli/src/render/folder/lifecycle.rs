@@ -57,7 +57,7 @@ pub(crate) fn deleted(answer: &DeleteAnswer, look: &Look) -> String {
         return clean_line(&format!("Would delete {subject}. {stays} {}", undoing(answer))) + "\n";
     }
     let rest = match &answer.expired {
-        None => format!("{} To do so: {}", undoing(answer), command("undelete", folder)),
+        None => format!("{} To undo it: {}", undoing(answer), command("undelete", folder)),
         Some(expired) => match (&expired.refused, &expired.waiting) {
             (Some(reason), _) => format!("Its versions cannot be deleted yet: {reason}."),
             (None, Some(reason)) => format!("The space returns later; {reason}."),

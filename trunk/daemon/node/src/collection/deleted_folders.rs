@@ -5,6 +5,7 @@ use crate::snapshot::retention::explain;
 use rhizome_api::{ApiError, Problem};
 use rhizome_files::Folder;
 use rhizome_handlers::files::is_unchanged_since;
+use rhizome_identity::Device;
 use rhizome_log::Position;
 use rhizome_replica::{Feature, ReleaseObstacle, Replica};
 
@@ -54,7 +55,7 @@ async fn obstacle(identity: &Identity) -> Result<Option<ReleaseObstacle>, ApiErr
     let look = |replica: &Replica| match replica.may_sign_release(Feature::FolderDeletion) {
         Err(ReleaseObstacle::Unsupported(mut devices)) => {
             let state = replica.control().state();
-            devices.retain(|id| state.device(id).is_some_and(|it| it.holds_keys()));
+            devices.retain(|id| state.device(id).is_some_and(Device::holds_keys));
             (!devices.is_empty()).then_some(ReleaseObstacle::Unsupported(devices))
         }
         other => other.err(),

@@ -9,7 +9,7 @@ use rhizome_api::folder::{
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_files::{Folder, FolderName, Kind, Version};
 use rhizome_handlers::files::{
-    Expiry, FolderChange, Versions, change_folder, check_vault, folder_name, folders,
+    Expiry, FolderChange, Versions, change_folder, check_vault, folder_name, folders, stored_folder,
 };
 use rhizome_home::blocking::block_in_place;
 use rhizome_node::collection::deleted_folders::{check_deletable, check_owner};
@@ -64,7 +64,7 @@ async fn mark(node: &Node, known: &Known, dry_run: bool) -> Result<DeleteAnswer,
     check_deletable(&replica).await?;
     let (folder, files_not_here) = (known.status(node)?, count_not_here(&replica, known)?);
     if !dry_run && !known.folder.is_deleted() {
-        change_folder(&*replica, known.folder.id(), toggle(&known.folder)).await?;
+        toggle(&replica, &known.folder).await?;
         if let Some(entry) = &known.entry {
             forget(node, entry).await?;
         }
@@ -93,7 +93,7 @@ pub(crate) async fn undelete(
     if let Some(entry) = &known.entry {
         forget(node, entry).await?;
     }
-    change_folder(&*replica, known.folder.id(), toggle(&known.folder)).await?;
+    toggle(&replica, &known.folder).await?;
     Known { entry: None, ..known }.status(node)
 }
 
@@ -148,8 +148,17 @@ fn documented(node: &Node, known: &Known) -> Result<Arc<Identity>, ApiError> {
     })
 }
 
-const fn toggle(folder: &Folder) -> FolderChange<'static> {
-    FolderChange::Deletions(folder.deletions.saturating_add(1))
+/// Deletes an existing folder, or undeletes a deleted one.
+async fn toggle(replica: &Identity, folder: &Folder) -> Result<(), ApiError> {
+    let change = FolderChange::Deletions(folder.deletions.saturating_add(1));
+    change_folder(replica, folder.id(), change).await?;
+    if stored_folder(replica, folder.id())?
+        .is_some_and(|now| now.is_deleted() != folder.is_deleted())
+    {
+        return Ok(());
+    }
+    let message = format!("cannot change {}: another device's change overrides it", folder.name);
+    Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome folder list"))
 }
 
 fn check_name_free(replica: &Identity, known: &Known) -> Result<(), ApiError> {
