@@ -1,8 +1,10 @@
 //! All methods with their [`Policy`]. Requests and responses are in the module of their noun.
 
 mod declare;
+mod folder_rows;
 
 use self::declare::methods;
+use self::folder_rows::with_folder_rows;
 use crate::cache::{CacheContents, CacheReadRequest, CacheWriteRequest, CacheWritten};
 use crate::dav::{DavAccount, DavAddRequest, DavEnableRequest, DavListenRequest, DavListener};
 use crate::domain::{AddDomainRequest, Domain, DomainsAnswer, RemoveDomainRequest};
@@ -29,7 +31,7 @@ use crate::{
 use crate::{binding, contact, net, presence, proposal, rules, space};
 use crate::{changes, files, folder, gateway, mirror, operations, search, site, social};
 
-methods! {
+with_folder_rows! {
     /// Returns the pod's sync, durability and storage status.
     Status = "status": Empty => status::StatusAnswer
         { apps: No, space: No, lens: No, console: Yes, audit: No };
@@ -757,56 +759,4 @@ methods! {
     /// Restores a version, deleted files, or a directory as it was at a time.
     FilesRestore = "files.restore": files::RestoreRequest => files::Changed
         { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
-
-    /// Starts to sync a directory on the pod's computer. Supports a dry run.
-    FolderAdd = "folder.add": folder::AddRequest => folder::AddAnswer
-        { apps: No, space: Named, lens: No, console: No, audit: No };
-    /// Lists all folders, including those that this device does not sync.
-    FolderList = "folder.list": Empty => folder::ListAnswer
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// Returns the progress, skipped paths and held deletions of synced folders.
-    FolderStatus = "folder.status": folder::StatusRequest => folder::ListAnswer
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// Scans now, and waits until the directories and this pod agree.
-    FolderWait = "folder.wait": folder::WaitRequest => folder::ListAnswer, folder::WaitEvent
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// Pauses a folder on this device, also across restarts.
-    FolderPause = "folder.pause": folder::FolderRequest => folder::FolderStatus
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// Resumes a paused folder.
-    FolderResume = "folder.resume": folder::FolderRequest => folder::FolderStatus
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// Applies a folder's held deletions.
-    FolderConfirm = "folder.confirm": folder::FolderRequest => folder::FolderStatus
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// Cancels a folder's held deletions. Supports a dry run.
-    FolderRestore = "folder.restore": folder::RestoreRequest => files::Changed
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// Returns or sets how much file content this pod stores.
-    FolderCache = "folder.cache": folder::CacheRequest => folder::CacheAnswer
-        { apps: No, space: No, lens: No, console: Yes, audit: No };
-    /// Stops syncing a folder on this device. Its files and versions stay.
-    FolderRemove = "folder.remove": folder::FolderRequest => folder::FolderStatus
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// Selects the paths of a folder that are written to this disk.
-    FolderOnly = "folder.only": folder::OnlyRequest => folder::FolderStatus
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// Deletes a folder's old versions or empties its trash, and frees the space.
-    FolderExpire = "folder.expire": folder::ExpireRequest => folder::ExpireAnswer
-        { apps: No, space: Named, lens: No, console: No, audit: No };
-    /// Renames a folder on all devices.
-    FolderRename = "folder.rename": folder::RenameRequest => folder::FolderStatus
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// Deletes a folder on all devices, and removes no file from any disk.
-    FolderDelete = "folder.delete": folder::DeleteRequest => folder::DeleteAnswer
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// Deletes a folder and all of its versions permanently, and removes no file from any disk.
-    FolderPurge = "folder.purge": folder::DeleteRequest => folder::DeleteAnswer
-        { apps: No, space: Named, lens: No, console: No, audit: No };
-    /// Restores a deleted folder whose retention has not ended.
-    FolderUndelete = "folder.undelete": folder::FolderRequest => folder::FolderStatus
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// Sets how long a folder keeps ended versions.
-    FolderKeep = "folder.keep": folder::KeepRequest => folder::FolderStatus
-        { apps: No, space: Named, lens: No, console: Yes, audit: No };
 }
