@@ -4,9 +4,9 @@ import { Button } from '../components/controls.tsx';
 import { usePod } from '../hooks/pod.ts';
 import { count } from '../model/format.js';
 import { inSpace } from '../model/spaces.js';
-import type { Api } from '../types.js';
+import type { Methods } from '../types.js';
 
-type Status = Api['FolderStatus'];
+type Status = Methods['folder.undelete']['answer'];
 
 export function DeletedFolders({ deleted }: { deleted: Status[] }) {
   const { backend, monitor } = usePod();
