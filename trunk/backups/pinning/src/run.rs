@@ -28,7 +28,7 @@ pub(crate) async fn run(
     audit: &mut Audit,
     events: &Events,
 ) -> Result<(PinRun, Vec<Cid>), ApiError> {
-    let (at_ms, namespace) = (clock::now_ms(), Namespace::of(identity).await?);
+    let namespace = Namespace::of(identity).await?;
     let target = &*targets::open(&entry.location, namespace.clone())?;
     let (mut heads, stored) = survey(target, &namespace, entry, audit, events).await?;
     let (mut uploader, mut failed) = (Uploader::new(target, stored, events), Vec::new());
@@ -36,6 +36,8 @@ pub(crate) async fn run(
     let scratch = if folder.is_absolute() { folder } else { node.dir() };
     uploader.limit = Bandwidth::upload(node).filter(|_| !folder.is_absolute());
     node.save_files(identity.id()).await;
+    // The backup has every version from before this time, including those that were just saved.
+    let at_ms = clock::now_ms();
     for _ in 0..ATTEMPTS {
         repair(identity, entry, audit, &mut uploader).await?;
         let (mut head, holdings) = uploader.add_identity(node, identity, scratch).await?;

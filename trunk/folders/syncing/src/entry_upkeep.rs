@@ -8,8 +8,11 @@ use rhizome_files::VersionId;
 use rhizome_folder::Marker;
 use rhizome_handlers::files::{Stored, Versions, stored_folder};
 use rhizome_home::blocking::block_in_place;
+use rhizome_node::file_cache::{Holders, Placement};
 use rhizome_node::{Identity, Node};
+use std::cell::OnceCell;
 use std::io::ErrorKind;
+use tokio::runtime::Handle;
 
 /// Records a new name, or removes the entry of a deleted folder. Returns whether the entry remains.
 /// Its worker calls this between rounds.
@@ -32,15 +35,24 @@ pub(crate) fn follow(node: &Node, replica: &Identity, entry: &Entry) -> Result<b
 /// Deletes the marker and the state files of an entry for which no round runs any more.
 pub(crate) fn clear(node: &Node, entry: &Entry, replica: Option<&Identity>) {
     let is_ours = |marker: Marker| marker.folder == entry.id();
-    // A displaced file is the last copy of a version that has expired.
-    let has_expired = |id: VersionId| {
-        replica.is_some_and(|replica| {
-            matches!(Versions::new(replica, entry.id()).get(id), Ok(Stored::Tombstone))
-        })
+    let placement = OnceCell::new();
+    // A displaced file is the last copy of a version that has expired, or that no device stores.
+    let is_last_copy = |id: VersionId| {
+        let Some(replica) = replica else { return false };
+        match Versions::new(replica, entry.id()).get(id) {
+            Ok(Stored::Tombstone) => true,
+            Ok(Stored::Version(version)) => version.content.is_some_and(|content| {
+                let read = || Handle::current().block_on(Placement::of_remote(replica)).ok();
+                let holders =
+                    placement.get_or_init(read).as_ref().map(|it| it.holders(&content.link));
+                holders.is_none_or(|it| it == Some(Holders::Nobody))
+            }),
+            _ => false,
+        }
     };
     let unmark = || match read_marker(&entry.dir)? {
         Some(marker) if is_ours(marker) && !entry.read_only => {
-            remove_marker_keeping(&entry.dir, &has_expired)
+            remove_marker_keeping(&entry.dir, &is_last_copy)
         }
         _ => Ok(()),
     };

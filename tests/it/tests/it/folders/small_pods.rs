@@ -117,9 +117,8 @@ async fn syncs_and_restores(disk_mebibytes: u32, library: &Library) {
     run(&new, &format!("pin extract {pin} {FOLDER} --to {} {kit}", out.as_str()));
     has(&out, library, 1).await;
     std::fs::remove_dir_all(&out.root).unwrap();
-    run(&new, &format!("pin restore {pin} --retire laptop --retire desk {kit}"));
-    new.add(&[]);
-    has(&new.files, library, 1).await;
+    run(&new, &format!("pin restore {pin} --all-lost --folders-to {} {kit}", new.files.as_str()));
+    has(&Dir { root: new.files.path(FOLDER) }, library, 1).await;
     assert_eq!(run(&new, "pin list")["pins"][0]["read_only"], true);
 }
 
@@ -153,7 +152,6 @@ async fn overwriting_every_file_is_undone_from_a_pin_that_has_run_again() {
     laptop.files.write("scan-148", "edited");
     let library = Vec::from_iter(library.into_iter().filter(|it| it.0 != "scan-148"));
     write(&laptop.files, &library, 1);
-    laptop.folder(&["wait"]);
     run(&laptop, &format!("pin add disk {}", path(&world, "pin")));
     eventually(&laptop, "status", |it| risks(it).is_empty()).await;
 
@@ -180,6 +178,10 @@ async fn overwriting_is_undone_from_the_files_that_another_pod_displaced() {
     laptop.folder(&["restore", FOLDER, "--at", &before]);
     has(&laptop.files, &library, 1).await;
     has(&desk.files, &library, 1).await;
+
+    desk.folder(&["remove", FOLDER]);
+    let kept = std::fs::read_dir(desk.files.path(".rhizome/displaced")).unwrap();
+    assert!(kept.flatten().any(|it| it.metadata().unwrap().len() == 20 * MIB as u64));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
