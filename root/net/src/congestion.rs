@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 /// and a radio that answers in bursts is not kept busy; too high, and elections fail.
 const QUEUED_MAX: Duration = Duration::from_millis(300);
 
-/// The window's floor without losses, as a multiple of what is delivered in the shortest round trip.
+/// The floor without losses, as a multiple of what is delivered in the shortest round trip.
 /// The excess over 1 finds unused capacity, and waits in the queue once there is none.
 const FLOOR_GAIN: f64 = 1.75;
 
