@@ -10,7 +10,7 @@ use std::path::Path;
 const FOLDER: &str = "trunk/cli/test/household";
 
 /// The scripts of the default run. Nightly runs have all.
-const SCRIPTS: [&str; 13] = [
+const SCRIPTS: [&str; 14] = [
     "corrupt-only-copy",
     "evicted-backup",
     "evicted-direct",
