@@ -40,7 +40,7 @@ pub use spaces::{Plan, in_space, mark_absent, misses};
 pub use write::write_error;
 
 use read::Backup;
-pub use read::left_marker;
+pub use read::{left_marker, whole_marker};
 use rhizome_api::backup::BackupEvent;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::car;

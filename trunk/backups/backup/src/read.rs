@@ -60,6 +60,12 @@ pub fn left_marker(manifest: Cid) -> Block {
     Block::raw([&b"rhizome/left-at-pin/v1"[..], &manifest.to_bytes()].concat())
 }
 
+/// The block that ends a download which omits nothing but overwritten versions that no pod stored.
+#[must_use]
+pub fn whole_marker() -> Block {
+    Block::raw(b"rhizome/whole-at-pin/v1".to_vec())
+}
+
 /// A backup that is read.
 pub struct Backup {
     file: File,
@@ -170,6 +176,11 @@ impl Backup {
         self.records = contents.records.into_iter().map(record).chain(manifests).collect();
         self.unconfirmed = contents.unconfirmed;
         Ok(is_complete && skipped == 0)
+    }
+
+    /// Whether it is an undamaged download with the [`whole_marker`].
+    pub(crate) fn is_whole_download(&self) -> bool {
+        !self.is_damaged && self.places.contains_key(&whole_marker().cid)
     }
 
     /// Whether a download has left the blocks of this file set at its pin.

@@ -14,11 +14,15 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_backup::{Contents, Drill, SAMPLE_BYTES, mark_absent, write_error};
 use rhizome_block::{BLOCK_BYTES_MAX, Cid};
 use rhizome_home::clock;
+use rhizome_node::file_cache;
+use rhizome_node::identity::facts::Facts;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::mpsc;
+use tokio::task::block_in_place;
 
 /// The folder in the pod's that has the encrypted documents during a test.
 const SCRATCH: &str = "recovery-test";
@@ -87,7 +91,10 @@ async fn test_location(drill: &Drill<'_>, location: &PinLocation) -> Result<Test
     let (identity, mut attachments) = (drill.identity.id().to_string(), Attachments::default());
     for (owner, root, target) in backups(&identity, &all, &downloaded) {
         if let Some(referenced) = referenced.remove(owner) {
-            attachments.survey(owner, root, target, referenced).await?;
+            let omitted = attachments.survey(owner, root, target, referenced).await?;
+            if !omitted.is_empty() && !are_overwritten(drill, owner, &omitted).await? {
+                attachments.by_owner.entry(owner).or_default().lacking = omitted.len() as u64;
+            }
         }
     }
     attachments.sample(drill, answer.documents).await?;
@@ -102,6 +109,18 @@ async fn test_location(drill: &Drill<'_>, location: &PinLocation) -> Result<Test
     }
     let own = tested.get(identity.as_str()).filter(|it| it.kept + it.lacking + it.damaged > 0);
     Ok(TestAnswer { attachments: own.cloned(), ..answer })
+}
+
+/// Whether these are old versions that no backup could have had.
+async fn are_overwritten(
+    drill: &Drill<'_>,
+    owner: &str,
+    roots: &BTreeSet<Cid>,
+) -> Result<bool, ApiError> {
+    let mut replicas = drill.node.spaces().into_iter().chain([Arc::clone(drill.identity)]);
+    let Some(replica) = replicas.find(|it| it.id().to_string() == owner) else { return Ok(false) };
+    let facts = Facts::of(&replica).await?;
+    block_in_place(|| file_cache::are_overwritten(&replica, &facts, roots))
 }
 
 /// The owner, root and target of each downloaded backup. A space's may be another device's.
@@ -128,14 +147,15 @@ fn backups<'a>(
 }
 
 impl<'a> Attachments<'a> {
-    /// Reads the manifests of one backup, and checks that the target lists their blocks.
+    /// Reads the manifests of one backup, and checks that the target lists their blocks. Returns
+    /// the `referenced` attachments that the backup omits.
     async fn survey(
         &mut self,
         owner: &'a str,
         root: Cid,
         target: &'a dyn Target,
         mut referenced: BTreeSet<Cid>,
-    ) -> Result<(), ApiError> {
+    ) -> Result<BTreeSet<Cid>, ApiError> {
         let contents = choice::parse(target, |read| Contents::read(root, read))?;
         let manifests = contents.ok_or_else(|| choice::damaged(root))?.attachments;
         let listed = if manifests.is_empty() { None } else { target.list().await? };
@@ -157,9 +177,8 @@ impl<'a> Attachments<'a> {
                 self.sets.push(Set { owner, target, manifest, attachments });
             }
         }
-        tested.lacking = referenced.len() as u64;
         self.by_owner.insert(owner, tested);
-        Ok(())
+        Ok(referenced)
     }
 
     /// Reads up to [`SAMPLE_BYTES`]. A set that is read in part counts only if it is damaged.

@@ -11,7 +11,7 @@ use rhizome_api::pin::{
     PinCar, PinEvent, PinExportAnswer, PinExportRequest, PinHistoryRequest, PinLocation,
 };
 use rhizome_api::{ApiError, Problem};
-use rhizome_backup::{Contents, left_marker, write_error};
+use rhizome_backup::{Contents, left_marker, whole_marker, write_error};
 use rhizome_block::{Cid, Codec, car};
 use rhizome_home::atomic_file::Draft;
 use rhizome_node::{Caller, Node};
@@ -157,11 +157,13 @@ impl Download<'_> {
     async fn all(&mut self, found: &[Candidate]) -> Result<Vec<PinCar>, ApiError> {
         let head = found[0].head.clone()?;
         let path = Path::new(&self.request.to);
-        let mut drafts = vec![self.car(&*found[0].target, head.backup, path).await?];
+        let is_whole = head.left_out == 0;
+        let mut drafts = vec![self.car(&*found[0].target, head.backup, is_whole, path).await?];
         let folder = path.with_added_extension("spaces");
         for (id, root, target) in choice::spaces(&head, found)? {
             std::fs::create_dir_all(&folder).map_err(|error| write_error(&folder, &error))?;
-            drafts.push(self.car(target, root, &folder.join(format!("{id}.car"))).await?);
+            let is_whole = is_whole && head.spaces.values().any(|own| *own == root);
+            drafts.push(self.car(target, root, is_whole, &folder.join(format!("{id}.car"))).await?);
         }
         let keep = |(draft, car): (Draft, PinCar)| {
             let path = Path::new(&car.path);
@@ -200,6 +202,7 @@ impl Download<'_> {
         &mut self,
         target: &dyn Target,
         root: Cid,
+        is_whole: bool,
         path: &Path,
     ) -> Result<(Draft, PinCar), ApiError> {
         let failed = |error| write_error(path, &error);
@@ -243,6 +246,11 @@ impl Download<'_> {
                 let progress = PinEvent::Reading { blocks: self.blocks, bytes: self.bytes };
                 let _ = self.events.try_send(progress);
             }
+        }
+        if self.request.for_restore && is_whole && self.damaged == 0 {
+            let (marker, mut section) = (whole_marker(), Vec::new());
+            car::write_section(&mut section, &marker.cid, &marker.bytes);
+            block_in_place(|| append(&section))?;
         }
         let piece = hasher.map(PieceHasher::finish);
         let car = PinCar {

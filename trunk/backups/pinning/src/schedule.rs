@@ -11,11 +11,12 @@ use rhizome_block::Cid;
 use rhizome_home::clock;
 use rhizome_home::json_file::{Content, JsonFile};
 use rhizome_identity::IdentityId;
+use rhizome_node::file_cache;
 use rhizome_node::holdings::FOLDER;
 use rhizome_node::{Features, Identity, IdentityHook, Node, PodOptions, api_error};
 use rhizome_pin::AUDIT_PAUSE_MS;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::sync::{Mutex, MutexGuard, mpsc};
@@ -53,6 +54,9 @@ pub(crate) struct Entry {
     /// before this time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored_ms: Option<u64>,
+    /// The folders that were deleted during the last run, which may have omitted their files.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub deleted_folders: BTreeSet<String>,
 }
 
 impl Entry {
@@ -270,8 +274,11 @@ pub(crate) async fn run_pin(
     // Otherwise the new backup would omit what an earlier one has.
     repair::repair_all(node, identity).boxed().await;
     if pin.restored_ms.is_some() {
-        return Ok(());
+        let address = word(&pin.location.address);
+        let message = format!("it is only read, so add it first: rhizome pin add NAME {address}");
+        return if is_full { Err(ApiError::new(Problem::PRECONDITION, message)) } else { Ok(()) };
     }
+    let mut deleted = deleted_folders(node, identity);
     let lost = pin.lost_blocks.iter().filter_map(|cid| cid.parse().ok());
     let mut audit = Audit::new(is_full || pin.is_damaged, lost.collect());
     let reconfigured = async {
@@ -288,8 +295,10 @@ pub(crate) async fn run_pin(
     };
     source::close(node).await;
     let result = result.map_err(|error| targets::redact(error, &pin.location));
+    deleted.append(&mut deleted_folders(node, identity));
     let record = |entry: &mut Entry| match &result {
         Ok((run, lost)) => {
+            entry.deleted_folders = deleted;
             (entry.last, entry.failure, entry.is_damaged) = (Some(run.clone()), None, false);
             entry.lost_blocks =
                 lost.iter().take(LOST_BLOCKS_MAX).map(ToString::to_string).collect();
@@ -304,6 +313,13 @@ pub(crate) async fn run_pin(
     };
     change(node, identity, |entries| entries.get_mut(name).map(record))?;
     result.map(drop)
+}
+
+/// The deleted folders of an identity and of the open spaces.
+fn deleted_folders(node: &Node, identity: &Identity) -> BTreeSet<String> {
+    let spaces = node.spaces();
+    let replicas = spaces.iter().filter(|it| !it.hosted).map(|it| &**it).chain([identity]);
+    block_in_place(|| replicas.flat_map(file_cache::deleted_folders).collect())
 }
 
 /// Starts no timer while the identity has no pins.
@@ -353,7 +369,13 @@ impl IdentityHook for ScheduleHook {
         let complete_ms = |it: Entry| {
             it.restored_ms.or(it.last.filter(|run| run.left_out == 0).map(|run| run.at_ms))
         };
-        pins.filter(|it| it.failure.is_none() && !it.is_damaged).filter_map(complete_ms).max()
+        let misses_folder = |it: &Entry| {
+            !it.deleted_folders.is_empty()
+                && !it.deleted_folders.is_subset(&deleted_folders(node, identity))
+        };
+        pins.filter(|it| it.failure.is_none() && !it.is_damaged && !misses_folder(it))
+            .filter_map(complete_ms)
+            .max()
     }
 
     fn status(&self, node: &Node, identity: &Identity, status: &mut StatusAnswer) {

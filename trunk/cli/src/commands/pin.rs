@@ -212,6 +212,10 @@ pub(super) async fn perform(command: PinCommand, context: &Context) -> Result<Ex
             if delete {
                 let question = format!("Delete all of this device's backups from {}?", word(&name));
                 prompt::confirm(context, &question).await?;
+            } else if is_read_only(&name, context).await? {
+                let question =
+                    "This pod reads files from that pin that it does not store. Remove it?";
+                prompt::confirm(context, question).await?;
             }
             let render = if delete { render::pin::deleted } else { render::pin::removed };
             context.answer::<PinRemove>(&PinRemoveRequest { name, delete }, render).await?;
@@ -233,6 +237,11 @@ pub(super) async fn perform(command: PinCommand, context: &Context) -> Result<Ex
         }
         PinCommand::Restore(args) => restore(*args, context).await,
     }
+}
+
+async fn is_read_only(name: &str, context: &Context) -> Result<bool, ApiError> {
+    let (list, _) = context.client().await?.call::<PinList>(&Empty {}).await?;
+    Ok(list.pins.iter().any(|pin| pin.name == name && pin.read_only))
 }
 
 async fn run<M: Method<Event = PinEvent, Answer = PinListAnswer>>(

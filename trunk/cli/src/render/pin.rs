@@ -126,6 +126,7 @@ pub(super) fn summary(pin: &PinStatus, now_ms: u64) -> String {
 
 const fn state(pin: &PinStatus) -> &'static str {
     match (&pin.failure, &pin.last) {
+        _ if pin.read_only => "read-only",
         (Some(_), _) => "failed",
         (None, None) => "uploading",
         (None, Some(PinRun { left_out: 1.., .. })) => "incomplete",

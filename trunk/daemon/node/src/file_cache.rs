@@ -42,15 +42,19 @@ pub(crate) mod supply;
 mod transit;
 
 pub use availability::fetch_files;
+pub use backups::read as read_from_backups;
 pub use directory_only::{directory_only, list_directory_only};
 pub use evacuate::{evacuate, last_copies, removal_caution};
-pub use exposure::{Exposure, Storage, are_overwritten, count_missing_current};
+pub use exposure::{
+    Exposure, Storage, are_overwritten, count_missing, count_missing_current, list_overwritten,
+};
 pub use fetch::{await_blocks, fetch_blocks, read_blocks};
 pub use file_scans::Derived;
 pub(crate) use file_scans::FileScans;
 pub use lease::Lease;
 pub use offers::partial_sets;
 pub use placement::{Holders, Placement};
+pub use references::deleted_folders;
 pub use references::{References, references};
 pub use repairs::{corrupt_on_peers, offer_repairs};
 pub use room::{Room, list as list_sets};

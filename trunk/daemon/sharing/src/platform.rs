@@ -187,9 +187,17 @@ impl SpacePlatform for Pod {
         files: &'a [BlobRef],
     ) -> Pending<'a, Vec<Cid>> {
         Box::pin(async move {
-            let exposure = Exposure::of(as_identity(replica), false).await?;
+            let identity = as_identity(replica);
+            let exposure = Exposure::of(identity, false).await?;
             let lost = files.iter().filter(|file| exposure.is_lost(file));
-            Ok(block_in_place(|| Vec::from_iter(lost.map(|file| file.link))))
+            let (roots, mut lost) =
+                (block_in_place(|| Vec::from_iter(lost.map(|file| file.link))), Vec::new());
+            for roots in roots.chunks(rhizome_block::tree::WINDOW) {
+                let pinned =
+                    rhizome_node::file_cache::read_from_backups(identity, roots.to_vec()).await;
+                lost.extend(roots.iter().filter(|root| !pinned.contains_key(root)));
+            }
+            Ok(lost)
         })
     }
 

@@ -42,7 +42,8 @@ impl Paths {
 
 /// `data::GetRequest` as the one word that generated code can use: `DataGetRequest`.
 fn title(name: &str) -> String {
-    let (module, name) = name.split_once("::").unwrap_or(("", name));
+    let name = name.replace(' ', "");
+    let (module, name) = name.split_once("::").unwrap_or(("", &name));
     let mut letters = module.chars();
     let first = letters.next().map(|letter| letter.to_ascii_uppercase());
     first.into_iter().chain(letters).chain(name.chars()).collect()

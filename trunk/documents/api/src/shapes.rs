@@ -237,7 +237,7 @@ struct Methods<'a> {
 impl Visitor for Methods<'_> {
     fn visit<M: Method>(&mut self) {
         let shape = self.fixture.remove(M::NAME).unwrap();
-        let (request, answer, event) = M::TYPES;
+        let [request, answer, event] = <[_; 3]>::from(M::TYPES).map(|it| it.replace(" :: ", "::"));
         let event = if M::STREAMS { format!(" · events `{event}`") } else { String::new() };
         let purpose = M::PURPOSE.trim();
         let types = format!("Request `{request}` · response `{answer}`{event}");

@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::mpsc::Sender;
 use tokio::time::timeout;
 
-/// How long contents are awaited while no peer is connected.
+/// How long contents are awaited while no peer is connected and there is no pin.
 const ALONE_WAIT: Duration = Duration::from_secs(1);
 
 /// How often a folder that publishes nothing is checked.
@@ -141,7 +141,10 @@ async fn settle(
 ) -> View {
     let worker = Folders::of(caller.node()).worker(caller.node(), entry.key);
     let (mut views, mut last) = (worker.watch(), (None, Instant::now()));
-    let request = worker.rescan();
+    let (request, node) = (worker.rescan(), caller.node());
+    let has_pin = caller
+        .person()
+        .is_ok_and(|person| node.hooks().any(|hook| hook.backed_up_ms(node, &person).is_some()));
     loop {
         let view = views.borrow_and_update().clone();
         let report = view.report.clone().unwrap_or_default();
@@ -156,7 +159,8 @@ async fn settle(
         if view.has_ended || view.served >= request && (is_final || entry.paused) {
             return view;
         }
-        let is_alone = obstacle.is_none() && replica.connections().expected().is_empty();
+        let is_alone =
+            obstacle.is_none() && !has_pin && replica.connections().expected().is_empty();
         if replica.inflow.silence(last.1) > if is_alone { ALONE_WAIT } else { Timing::get().stall }
         {
             // A slow round publishes nothing, so only a completed one shows that nothing is left.

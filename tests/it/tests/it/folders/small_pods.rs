@@ -143,7 +143,7 @@ async fn overwrite(pod: &Device, library: &Library) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn overwriting_every_file_is_undone_from_a_pin_that_has_run_again() {
     let (world, library) = (World::new(), library(20 * MIB, 2, 150));
-    let Some(laptop) = small_pod(&world, "laptop", 72).await else { return };
+    let Some(mut laptop) = small_pod(&world, "laptop", 72).await else { return };
     laptop.create("Ana", DeviceKind::Laptop).await;
     write(&laptop.files, &library, 1);
     laptop.add(&[]);
@@ -159,6 +159,35 @@ async fn overwriting_every_file_is_undone_from_a_pin_that_has_run_again() {
     run(&laptop, "pin sync");
     laptop.folder(&["restore", FOLDER, "--at", &before]);
     has(&laptop.files, &library, 1).await;
+
+    // Nor does the version that no pin has fail a test, a restore, or the restored pod's pins.
+    let (pin, kit) = (path(&world, "pin"), words(&world, &laptop).await);
+    run(&laptop, "pin sync");
+    run(&laptop, &format!("recovery test --pin disk {kit}"));
+    laptop.stop().await;
+    let Some(new) = small_pod(&world, "new", 72).await else { return };
+    run(&new, &format!("pin restore {pin} --all-lost --folders-to {} {kit}", new.files.as_str()));
+    has(&Dir { root: new.files.path(FOLDER) }, &library, 1).await;
+    run(&new, &format!("pin add disk {pin}"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_pin_from_while_a_folder_was_deleted_is_no_copy_of_its_files() {
+    let (world, library) = (World::new(), library(20 * MIB, 0, 0));
+    let Some(laptop) = small_pod(&world, "laptop", 72).await else { return };
+    laptop.create("Ana", DeviceKind::Laptop).await;
+    write(&laptop.files, &library, 1);
+    laptop.add(&[]);
+    laptop.folder(&["wait"]);
+    assert_eq!(laptop.status().await.storage.attachments_missing, 0);
+    run(&laptop, &format!("folder delete {FOLDER} --yes"));
+    run(&laptop, &format!("pin add disk {}", path(&world, "pin")));
+    laptop.folder(&["undelete", FOLDER]);
+    laptop.add(&[]);
+    laptop.folder(&["wait"]);
+    warns_of_overwriting(&laptop).await;
+    run(&laptop, "pin sync");
+    eventually(&laptop, "status", |it| risks(it).is_empty()).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

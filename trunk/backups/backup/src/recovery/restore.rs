@@ -177,9 +177,7 @@ async fn finish(
     let file = source.file().zip(found.of_backup.as_ref());
     let deleted = block_in_place(|| deletions::find(&identity, file))?;
     let answer = restored(&identity, kit, found, events).await?;
-    let facts = Facts::of(&identity).await?;
-    let attachments_missing =
-        block_in_place(|| source.count_missing(&identity, &Totals::of(&identity, &facts)?))?;
+    let attachments_missing = Box::pin(source.count_missing(&identity)).await?;
     Ok(RestoreAnswer {
         attachments_missing,
         holdings,

@@ -12,8 +12,9 @@ use rhizome_enroll::add_host::parse;
 use rhizome_identity::{ControlLog, ControlRecord, RecoveryKit};
 use rhizome_net::{ConnectError, FrameReceiver, FrameSender, Link};
 use rhizome_node::documents::totals::Totals;
-use rhizome_node::file_cache::{list_sets, read_blocks};
+use rhizome_node::file_cache::{list_overwritten, list_sets, read_blocks};
 use rhizome_node::identity::Identity;
+use rhizome_node::identity::facts::Facts;
 use rhizome_node::identity::pins::kept_of;
 use rhizome_node::peers::conversation::{RecoverMessage, hear_unless_silent, say};
 use rhizome_node::peers::dialer::Dial;
@@ -25,6 +26,7 @@ use serde_bytes::ByteBuf;
 use std::collections::BTreeSet;
 use std::path::Path;
 use tokio::sync::mpsc;
+use tokio::task::block_in_place;
 
 const UNREACHABLE_HINT: &str = "check that firewalls allow UDP, or use the host's wss:// address";
 
@@ -238,8 +240,18 @@ impl Source {
         Ok(whole)
     }
 
-    /// The number of attachments that `replica` lacks and cannot read from the pin. It blocks.
-    pub fn count_missing(&self, replica: &Identity, totals: &Totals) -> Result<u64, ApiError> {
+    /// The number of attachments that `replica` lacks and cannot read from the pin. Overwritten
+    /// versions that the pin never had do not count.
+    pub async fn count_missing(&self, replica: &Identity) -> Result<u64, ApiError> {
+        let facts = Facts::of(replica).await?;
+        let absent = block_in_place(|| self.count_absent(replica, &Totals::of(replica, &facts)?))?;
+        if absent == 0 || !self.file.as_ref().is_some_and(Backup::is_whole_download) {
+            return Ok(absent);
+        }
+        Ok(absent.saturating_sub(list_overwritten(replica, &self.left_at_pin).await?))
+    }
+
+    fn count_absent(&self, replica: &Identity, totals: &Totals) -> Result<u64, ApiError> {
         let index = replica.handle.index();
         let roots =
             || totals.each_attachment().map(|it| it.0).filter(|it| self.left_at_pin.contains(it));

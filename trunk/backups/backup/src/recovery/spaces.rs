@@ -180,10 +180,10 @@ impl Restorer<'_> {
         }
         report.documents = totals.documents;
         mark_absent(report, missing, "document");
-        let lacking = block_in_place(|| match &file {
-            Some(file) => file.source().count_missing(&space, &totals),
-            None => totals.missing(space.handle.index()),
-        });
+        let lacking = match &file {
+            Some(file) => Box::pin(file.source().count_missing(&space)).await,
+            None => block_in_place(|| totals.missing(space.handle.index())),
+        };
         mark_absent(report, lacking?, "attachment");
         let flag = format!("--space {}", word(&report.name));
         if review::summary(&*space, &facts).await?.waiting > 0 {

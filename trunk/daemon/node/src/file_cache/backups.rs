@@ -12,7 +12,7 @@ const REPAIR_PAUSE_FACTOR: u32 = 10;
 const REPAIR_PAUSE_MAX: Duration = Duration::from_secs(600);
 
 /// The verified bytes of those of the blocks that a backup has.
-pub(super) async fn read(identity: &Identity, mut cids: Vec<Cid>) -> BTreeMap<Cid, Vec<u8>> {
+pub async fn read(identity: &Identity, mut cids: Vec<Cid>) -> BTreeMap<Cid, Vec<u8>> {
     let mut found = BTreeMap::new();
     let Some(node) = identity.file_cache.node.get().and_then(crate::node::WeakNode::upgrade) else {
         return found;

@@ -37,17 +37,26 @@ pub fn directory_only(
     facts: &Facts,
     roots: &BTreeSet<Cid>,
 ) -> Result<BTreeMap<Cid, DeviceId>, ApiError> {
+    listed_by(identity, facts.me, roots, |id| facts.members.get(&id).is_some_and(|it| it.live))
+}
+
+/// Like [`directory_only`], for the authors that `counts` accepts.
+pub(super) fn listed_by(
+    identity: &Identity,
+    me: DeviceId,
+    roots: &BTreeSet<Cid>,
+    counts: impl Fn(DeviceId) -> bool,
+) -> Result<BTreeMap<Cid, DeviceId>, ApiError> {
     let mut found = BTreeMap::new();
     if roots.is_empty() {
         return Ok(found);
     }
     let released = released(identity)?;
     let listed = listed_file_sets(identity.handle.index(), &mut |cid, set, _| {
-        let is_live = facts.members.get(&set.author).is_some_and(|it| it.live);
-        if set.is_directory_only() && is_live && !released.contains(&cid) {
+        if set.is_directory_only() && counts(set.author) && !released.contains(&cid) {
             for root in set.blocks.iter().filter(|block| roots.contains(block)) {
                 let author = found.entry(*root).or_insert(set.author);
-                *author = if *author == facts.me { set.author } else { *author };
+                *author = if *author == me { set.author } else { *author };
             }
         }
     });

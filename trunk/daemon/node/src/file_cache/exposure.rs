@@ -14,8 +14,15 @@ use rhizome_files::{FolderId, Version};
 use rhizome_handlers::files::{Versions, all_folders};
 use rhizome_home::blocking::block_in_place;
 use rhizome_identity::DeviceId;
+use rhizome_replica::PinSet;
 use rhizome_schema::BlobRef;
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The most versions that [`list_overwritten`] puts into one set.
+const OVERWRITTEN_SET_MAX: usize = 1024;
+
+/// The key of the cached result of [`count_missing`].
+const MISSING: &str = "missing attachments";
 
 /// The key of the cached result of [`count_missing_current`].
 const MISSING_CURRENT: &str = "missing current attachments";
@@ -261,10 +268,47 @@ pub fn are_overwritten(
     facts: &Facts,
     roots: &BTreeSet<Cid>,
 ) -> Result<bool, ApiError> {
-    let (_, directory_only) = missing(identity, facts)?;
+    let directory_only = super::directory_only::listed_by(identity, facts.me, roots, |_| true)?;
     let deleted = super::references::only_in_deleted_folders(identity, roots)?;
     Ok(roots.iter().all(|root| directory_only.contains_key(root) || deleted.contains(root))
         && pass(identity, roots, &[], &mut |_, _| {})? == 0)
+}
+
+/// Lists the missing attachments as overwritten, except `elsewhere`, if all of them are old
+/// versions. Call it after restoring a backup that omits only such versions. Returns their number.
+///
+/// # Errors
+///
+/// Fails if the replica is closed or its index is unreadable.
+pub async fn list_overwritten(
+    identity: &Identity,
+    elsewhere: &BTreeSet<Cid>,
+) -> Result<u64, ApiError> {
+    let facts = Facts::of(identity).await?;
+    let roots = &block_in_place(|| missing(identity, &facts))?.0 - elsewhere;
+    if roots.is_empty() || block_in_place(|| pass(identity, &roots, &[], &mut |_, _| {}))? > 0 {
+        return Ok(0);
+    }
+    for roots in Vec::from_iter(roots.iter().copied()).chunks(OVERWRITTEN_SET_MAX) {
+        let mut set = PinSet::small_files(roots.to_vec(), Vec::new());
+        set.state_bytes(roots.len() as u64);
+        // The read-only copy of a space refuses it.
+        if let Err(error) = super::list_directory_only(identity, set).await {
+            tracing::debug!(%error, "cannot list the overwritten versions");
+        }
+    }
+    Ok(roots.len() as u64)
+}
+
+/// Counts the missing attachments, except those that were only ever in a directory. It blocks.
+///
+/// # Errors
+///
+/// Fails if the index is unreadable.
+pub fn count_missing(identity: &Identity, facts: &Facts) -> Result<u64, ApiError> {
+    scans(identity).get(MISSING, || {
+        Ok(Derived { value: missing(identity, facts)?.0.len() as u64, is_perishable: false })
+    })
 }
 
 fn scans(identity: &Identity) -> &FileScans {

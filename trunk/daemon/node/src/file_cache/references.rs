@@ -3,6 +3,7 @@
 use crate::Identity;
 use rhizome_api::ApiError;
 use rhizome_block::Cid;
+use rhizome_files::Folder;
 use rhizome_handlers::files::{Versions, all_folders, folders};
 use std::collections::BTreeSet;
 
@@ -62,4 +63,11 @@ pub(super) fn only_in_deleted_folders(
         })?;
     }
     Ok(&deleted - &used)
+}
+
+/// The deleted folders of an identity or space, each as `REPLICA/FOLDER`. It blocks.
+#[must_use]
+pub fn deleted_folders(replica: &Identity) -> Vec<String> {
+    let deleted = all_folders(replica).into_iter().flatten().filter(Folder::is_deleted);
+    deleted.map(|folder| format!("{}/{}", replica.id(), folder.id())).collect()
 }

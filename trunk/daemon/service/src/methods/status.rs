@@ -31,7 +31,7 @@ use rhizome_node::Caller;
 use rhizome_node::Node;
 use rhizome_node::documents::quarantine::review;
 use rhizome_node::documents::totals::Totals;
-use rhizome_node::file_cache::count_missing_current;
+use rhizome_node::file_cache::{count_missing, count_missing_current};
 use rhizome_node::hosted::{FREE_BYTES_TAKEN_IN, hosted, is_damaged};
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::diagnosis::{Remedy, worst_alarm};
@@ -218,13 +218,14 @@ fn storage(
     let index = identity.handle.index();
     block_in_place(|| {
         let totals = Totals::of(identity, facts)?;
-        let attachments_missing = totals.missing(index)?;
+        let absent = totals.missing(index)?;
+        let attachments_missing = if absent == 0 { 0 } else { count_missing(identity, facts)? };
         Ok(Storage {
             segment_bytes: folder_bytes(&store.join("segments")),
             index_bytes: folder_bytes(&identity.folder.index_path()),
             events,
             documents: totals.documents,
-            attachments: totals.attachments() - attachments_missing,
+            attachments: totals.attachments() - absent,
             attachments_missing,
             free_bytes,
             damaged: identity.is_damaged(),

@@ -196,8 +196,8 @@ fn hint(cause: Cause, known: &Known, exposure: &Exposure<'_>) -> String {
             "keep the device that saved them online".to_owned()
         }
         Cause::Unanswered => format!("bring {} online", exposure.silent().join(", ")),
-        Cause::OnlyInDirectories => "no pod has room for a copy, so overwriting them cannot be \
-            undone; to keep one on another disk: rhizome pin add NAME ADDRESS"
+        Cause::OnlyInDirectories => "no pod has the disk space for a copy, so overwriting them \
+            cannot be undone; to keep one on another disk: rhizome pin add NAME ADDRESS"
             .to_owned(),
         Cause::OnlyInPin => "only a pin has them; connect it, and run: rhizome pin sync".to_owned(),
         Cause::OnlyHere if exposure.is_alone() => "rhizome peer add INVITATION".to_owned(),

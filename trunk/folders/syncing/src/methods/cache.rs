@@ -42,18 +42,25 @@ pub(super) async fn remote_files(
     let Some(replica) = &known.replica else { return Ok(None) };
     let (placement, mut counts) = (Placement::of_remote(replica).await?, RemoteFiles::default());
     let sent = known.entry.as_ref().and_then(|entry| SentFiles::of(node, entry));
+    let mut unheld = Vec::new();
     each_placed(replica, known, &placement, &mut |version, holders| {
         let is_synced = known.entry.as_ref().is_some_and(|it| selects(&it.only, &version.path));
         let is_absent = || sent.as_ref().is_some_and(|it| !it.has(version));
         let is_elsewhere = version.is_current() && (!is_synced || is_absent());
         counts.files += u64::from(is_elsewhere);
         match holders {
-            Holders::Nobody => counts.unavailable += 1,
+            Holders::Nobody => unheld.extend(version.content.as_ref().map(|it| it.link)),
             Holders::One(_) if !version.is_current() => counts.old_with_one_copy += 1,
             Holders::One(_) => counts.files_with_one_copy += u64::from(is_elsewhere),
             Holders::Several => {}
         }
     })?;
+    if !unheld.is_empty() {
+        // Status reports these as a risk, and as lost once their directory lacks them.
+        let (facts, roots) = (Facts::of(replica).await?, unheld.iter().copied().collect());
+        let listed = block_in_place(|| file_cache::directory_only(replica, &facts, &roots))?;
+        counts.unavailable = unheld.iter().filter(|it| !listed.contains_key(it)).count() as u64;
+    }
     Ok((counts != RemoteFiles::default()).then_some(counts))
 }
 

@@ -98,8 +98,6 @@ impl Downloads {
     /// Frees the window of the requests that were answered or have timed out.
     pub async fn begin_round(&mut self, replica: &Identity) -> Result<(), AskError> {
         (self.round, self.room) = (Some(Instant::now()), Some(Room::of(replica)));
-        self.reserved_bytes =
-            self.files.values().map(|it| it.file_bytes).fold(0, u64::saturating_add);
         let open = self.files.iter().filter(|(_, file)| file.bytes > 0);
         let mut open = BTreeMap::from_iter(open.map(|(root, file)| (*root, file.cids.clone())));
         let look = replica.handle.look(move |replica, _| {
@@ -107,6 +105,12 @@ impl Downloads {
             (replica.is_on_demand(), open)
         });
         let (is_on_demand, open) = look.await?;
+        if is_on_demand && !self.is_on_demand {
+            // Nobody has checked yet whether these fit.
+            self.files.retain(|_, file| !file.cids.is_empty());
+        }
+        self.reserved_bytes =
+            self.files.values().map(|it| it.file_bytes).fold(0, u64::saturating_add);
         (self.is_on_demand, self.in_flight) = (is_on_demand, [0; 2]);
         for (root, file) in &mut self.files {
             if !open.contains_key(root) || replica.inflow.silence(file.sent_at) > TIMEOUT {

@@ -74,7 +74,7 @@ impl Reader {
             return Ok(Self { chunks: Box::new(chunks), chunk: Cursor::default() });
         }
         let (sender, queue) = mpsc::sync_channel(QUEUED_CHUNKS);
-        // It ends when the reader is dropped. If it ends early, the engine finds the file too short.
+        // It ends with the reader. If it ends early, the engine finds the file too short.
         runtime.spawn_blocking(move || chunks.try_for_each(|chunk| sender.send(chunk).ok()));
         Ok(Self { chunks: Box::new(queue.into_iter()), chunk: Cursor::default() })
     }
