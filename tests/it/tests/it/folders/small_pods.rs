@@ -83,9 +83,14 @@ fn risks(status: &Json) -> Vec<&str> {
 }
 
 async fn warns_of_overwriting(pod: &Device) {
-    let status = eventually(pod, "status", |it| risks(it).first() == Some(&"directory-only")).await;
+    // After a rebuild, the pod lists its files one by one.
+    let names_video = |it: &Json| {
+        let paths = it["safety"]["risks"][0]["paths"].as_array();
+        risks(it).first() == Some(&"directory-only")
+            && paths.is_some_and(|it| it.contains(&json!("video")))
+    };
+    let status = eventually(pod, "status", names_video).await;
     let risk = &status["safety"]["risks"][0];
-    assert!(risk["paths"].as_array().unwrap().contains(&json!("video")), "{risk}");
     assert!(risk["hint"].as_str().unwrap().contains("cannot be undone"), "{risk}");
 }
 
