@@ -1,7 +1,7 @@
 // A release's synced folders open whole, with their old, evicted and expired versions.
 
 import assert from 'node:assert/strict';
-import { readFileSync, rmSync } from 'node:fs';
+import { chmodSync, readFileSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { releasesSince } from '../../../sdk/js/test/compat/releases.js';
 import { eventually, untilOk } from '../../../sdk/js/test/support/wait.js';
@@ -54,6 +54,8 @@ for (const release of releasesSince('250cd8e3')) {
   });
 
   check('evicted', 'evicted files are fetched, and neither they nor expired ones count as lost', async (recording) => {
+    // Unpacking counts as a change of mode, so private directories would get new versions.
+    for (const name of ['work', 'archive']) chmodSync(recording.path('Papers', name), 0o755);
     const [{ expected }, home] = [recording, await recording.start('home')];
     await home.run('folder', 'wait');
     assert.deepEqual(recording.tree('Papers'), expected.disk);

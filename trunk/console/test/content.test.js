@@ -223,6 +223,7 @@ async function mergeUnrelated(tab, pod, dir) {
 }
 
 async function deleteFolder(tab, pod, dir) {
+  await pod.run('folder', 'wait');
   const form = await tab.openDialog('Rename folder', 'Rename Stuff');
   await form.fill({ Name: 'Things' });
   await form.click('Rename');
