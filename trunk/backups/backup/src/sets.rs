@@ -4,14 +4,15 @@ use rhizome_api::ApiError;
 use rhizome_block::Cid;
 use rhizome_log::{Index, Overlay, scan_prefix};
 use rhizome_node::api_error;
-use rhizome_replica::{Manifest, PinPurpose, released_sets, space};
+use rhizome_replica::{Manifest, PinPurpose, listed_file_sets, released_sets, space};
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 /// Returns the manifests, and the number of `referenced` attachments that none of them lists.
 ///
 /// A remote set counts only if it adds a referenced file: its host may have deleted the others.
-/// For the same reason, released sets come after their successors.
+/// For the same reason, released sets come after their successors. Sets that have lost their last
+/// holder come last, because recovery has put their current files into new ones.
 pub(super) fn select(
     index: &dyn Index,
     mut referenced: BTreeSet<Cid>,
@@ -19,11 +20,17 @@ pub(super) fn select(
     let mut sets = BTreeSet::new();
     let released = released_sets(&Overlay::new(index), |_| true);
     let released = released.map_err(|error| api_error::replica(&error))?;
-    for (rows, is_released) in [(space::PIN, false), (space::LISTED, false), (space::LISTED, true)]
+    let mut lost = BTreeSet::new();
+    let listed = listed_file_sets(index, &mut |cid, set, holders| {
+        lost.extend((holders.is_empty() && !set.is_directory_only()).then_some(cid));
+    });
+    listed.map_err(|error| api_error::replica(&error))?;
+    let rank = |cid: &Cid| 2 * u8::from(lost.contains(cid)) + u8::from(released.contains(cid));
+    for (rows, wanted) in [(space::PIN, 0)].into_iter().chain((0..4).map(|it| (space::LISTED, it)))
     {
         let scanned = scan_prefix(index, &[rows], false, &mut |key, bytes| {
             if let Ok(cid) = Cid::from_bytes(&key[1..])
-                && (rows == space::PIN || released.contains(&cid) == is_released)
+                && (rows == space::PIN || rank(&cid) == wanted)
                 && let Some(set) = Manifest::of_row(bytes)
                 && set.purpose == PinPurpose::Attachment
                 && (rows == space::PIN || set.is_file_set())

@@ -83,11 +83,13 @@ fn risks(status: &Json) -> Vec<&str> {
 }
 
 async fn warns_of_overwriting(pod: &Device) {
-    // After a rebuild, the pod lists its files one by one.
+    // After a rebuild, the pod lists its files one by one. Status names only the first hundred.
     let names_video = |it: &Json| {
-        let paths = it["safety"]["risks"][0]["paths"].as_array();
+        let risk = &it["safety"]["risks"][0];
         risks(it).first() == Some(&"directory-only")
-            && paths.is_some_and(|it| it.contains(&json!("video")))
+            && risk["paths"]
+                .as_array()
+                .is_some_and(|it| it.len() == 100 || it.contains(&json!("video")))
     };
     let status = eventually(pod, "status", names_video).await;
     let risk = &status["safety"]["risks"][0];

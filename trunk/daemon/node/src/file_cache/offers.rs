@@ -100,7 +100,8 @@ pub(super) fn note_declined(identity: &Identity, peer: DeviceId, sets: &[Cid]) {
 
 fn enqueue(identity: &Identity, peers: &BTreeMap<DeviceId, u64>) -> Result<(), ApiError> {
     let offers = &identity.file_cache.offers.0;
-    for (cid, set) in unreachable_sets(identity)? {
+    // A folder makes a new set of the files whose set has lost its last holder.
+    for (cid, set) in unreachable_sets(identity, false)? {
         let is_done = |peer: &DeviceId| {
             lock(offers).get(peer).is_some_and(|queue| queue.considered.contains(&cid))
         };
@@ -153,7 +154,7 @@ pub fn partial_sets(
     copied: &BTreeSet<Cid>,
 ) -> Result<Vec<Block>, ApiError> {
     let (sets, mut parts) = (BTreeSet::from_iter(sets), Vec::new());
-    for (cid, set) in unreachable_sets(identity)? {
+    for (cid, set) in unreachable_sets(identity, true)? {
         if sets.contains(&cid) && set.has_small_files() {
             let manifest = local_set(identity, cid, set, copied)?.map(|local| local.manifest);
             parts.extend(manifest.filter(|manifest| manifest.cid != cid));
@@ -179,14 +180,17 @@ fn is_ready(identity: &Identity, device: &DeviceId) -> bool {
     identity.connections().state(device) == PeerState::Ready
 }
 
-/// The listed sets whose holders are all absent. One that has lost its last holder is left out,
-/// because a folder makes a new set of its files.
-fn unreachable_sets(identity: &Identity) -> Result<Vec<(Cid, Manifest)>, ApiError> {
+/// The listed sets whose holders are all absent. `with_lost` adds those that have no holder left.
+fn unreachable_sets(
+    identity: &Identity,
+    with_lost: bool,
+) -> Result<Vec<(Cid, Manifest)>, ApiError> {
     let (mut ready, mut sets) = (identity.connections().devices(), Vec::new());
     ready.retain(|device| is_ready(identity, device));
     let released = directory_only::released(identity)?;
     let scanned = listed_file_sets(identity.handle.index(), &mut |cid, set, holders| {
-        let is_known = !holders.is_empty() || set.is_directory_only() && !released.contains(&cid);
+        let is_known = !holders.is_empty()
+            || (with_lost || set.is_directory_only()) && !released.contains(&cid);
         if is_known && !holders.iter().any(|holder| ready.contains(holder)) {
             sets.push((cid, set));
         }

@@ -10,10 +10,11 @@ use crate::methods::selects;
 use crate::sent::SentFiles;
 use rhizome_api::ApiError;
 use rhizome_api::safety::{Risk, RiskKind};
-use rhizome_files::{FolderId, Version};
+use rhizome_files::{Digest, FolderId, Version};
 use rhizome_node::Node;
 use rhizome_node::file_cache::{Derived, Exposure, Storage};
 use std::collections::BTreeMap;
+use std::time::UNIX_EPOCH;
 
 /// Why a file is at risk. Each cause has its own remedy.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
@@ -61,6 +62,12 @@ struct Subject {
     is_written: bool,
     sent: Option<SentFiles>,
 }
+
+/// Status reads a file up to this size if its time is not the version's.
+const HASHED_BYTES_MAX: u64 = 1 << 20;
+
+/// FAT rounds the times of files to this.
+const TIME_PRECISION_MS: u64 = 2000;
 
 /// The risks of each of the folders of one replica. A pin has the versions from before `pinned_ms`.
 ///
@@ -242,9 +249,22 @@ fn is_written(node: &Node, entry: &Entry) -> bool {
     is_running && view.report.is_some_and(|it| it.to_write + it.failed + it.held_local == 0)
 }
 
+/// An earlier version often has the same size, so the time or the contents must match too.
 fn is_on_disk(entry: &Entry, version: &Version) -> bool {
-    let found = entry.dir.join(version.path.as_str()).symlink_metadata();
-    found.is_ok_and(|it| !it.is_dir() && it.len() == version.size)
+    let path = entry.dir.join(version.path.as_str());
+    let Ok(found) = path.symlink_metadata() else { return false };
+    if !found.is_file() || found.len() != version.size {
+        return !found.is_dir() && found.len() == version.size;
+    }
+    let modified = found.modified().ok().and_then(|at| at.duration_since(UNIX_EPOCH).ok());
+    let modified_ms = modified.and_then(|at| i64::try_from(at.as_millis()).ok());
+    match modified_ms.map(|ms| ms.abs_diff(version.mtime_ms)) {
+        Some(0) => true,
+        _ if version.size <= HASHED_BYTES_MAX => {
+            std::fs::read(path).is_ok_and(|contents| Digest::of(&contents) == version.sha256)
+        }
+        difference => difference.is_some_and(|ms| ms <= TIME_PRECISION_MS),
+    }
 }
 
 #[cfg(test)]
