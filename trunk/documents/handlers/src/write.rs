@@ -91,8 +91,17 @@ pub async fn write_own(
 ///
 /// Fails if the batch is invalid, a precondition does not hold, or the replica refuses it.
 pub async fn save(replica: &dyn Platform, app: &str, batch: &Batch) -> Result<WriteDone, ApiError> {
+    replica.append(app, checked_body(replica, app, batch)?).await
+}
+
+/// The body of the event that [`save`] appends.
+///
+/// # Errors
+///
+/// Fails if the batch is invalid, or a precondition does not hold.
+pub fn checked_body(replica: &dyn Platform, app: &str, batch: &Batch) -> Result<Vec<u8>, ApiError> {
     let body = replica.documents(app).check(&Overlay::new(replica.index()), batch);
-    replica.append(app, body.map_err(|error| api_error::write(&error))?).await
+    body.map_err(|error| api_error::write(&error))
 }
 
 /// Like [`save`], but values that the batch removes from a contact or event also leave its copies.

@@ -24,6 +24,7 @@ mod backlog;
 mod block_on;
 mod collect;
 mod compaction;
+mod guard;
 mod prune;
 mod refold_timer;
 mod reopen;
@@ -31,7 +32,7 @@ mod schedule;
 mod sealing;
 mod waiters;
 
-pub use ask::{Ask, Look};
+pub use ask::{Ask, Guard, Look};
 pub use backlog::{Backlog, Brake};
 pub use prune::PruneOutcome;
 pub use waiters::Waiter;
@@ -355,6 +356,7 @@ impl Actor {
             self.sealer.is_paused = false;
             asks.push(Ask::Command(Command::Seal, oneshot::channel().0));
         }
+        guard::apply(&mut asks, &*self.index);
         self.batch(asks, opened).or_else(|error| self.resume_after(error))?;
         self.look(looks);
         Ok(())
@@ -400,13 +402,13 @@ impl Actor {
         let must_refold = self.refold_timer.take_due(tokio::time::Instant::now(), is_urgent);
         for ask in asks {
             match ask {
-                Ask::Write(_, _, reply, _) | Ask::BringBack(_, reply) if failed.is_some() => {
+                Ask::Write(_, _, reply, ..) | Ask::BringBack(_, reply) if failed.is_some() => {
                     refuse(reply, failed.as_ref());
                 }
                 Ask::Command(_, reply) | Ask::Pin(_, reply) if failed.is_some() => {
                     refuse(reply, failed.as_ref());
                 }
-                Ask::Write(write, echo, reply, room) => {
+                Ask::Write(write, echo, reply, room, _) => {
                     work.push(Work::Input(self.write(write, echo, reply)));
                     rooms.push(room);
                 }

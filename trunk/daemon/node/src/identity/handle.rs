@@ -236,11 +236,38 @@ impl Handle {
         body: Vec<u8>,
         echo: Option<Echo>,
     ) -> Result<WriteDone, AskError> {
+        self.write_guarded((app, schema), body, echo, None).await
+    }
+
+    /// Writes an event if `holds` accepts the index. The event then follows no other that `holds`
+    /// has not seen. `None` if nothing was written.
+    pub async fn write_if(
+        &self,
+        app: &str,
+        body: Vec<u8>,
+        holds: impl FnOnce(&dyn rhizome_log::Index) -> bool + Send + 'static,
+    ) -> Result<Option<WriteDone>, AskError> {
+        let (verdict, mut held) = oneshot::channel();
+        let guard = move |index: &dyn rhizome_log::Index| {
+            let is_held = holds(index);
+            verdict.send(is_held).is_ok() && is_held
+        };
+        let done = self.write_guarded((app, None), body, None, Some(Box::new(guard))).await;
+        if held.try_recv() == Ok(false) { Ok(None) } else { done.map(Some) }
+    }
+
+    async fn write_guarded(
+        &self,
+        (app, schema): (&str, Option<Cid>),
+        body: Vec<u8>,
+        echo: Option<Echo>,
+        guard: Option<super::actor::Guard>,
+    ) -> Result<WriteDone, AskError> {
         let (reply, answer) = oneshot::channel();
         let ticket = rhizome_replica::Ticket(0);
         let write = Write { ticket, app: app.to_owned(), schema, body };
         let started = Instant::now();
-        self.queue_write(write.body.len(), move |room| Ask::Write(write, echo, reply, room))
+        self.queue_write(write.body.len(), move |room| Ask::Write(write, echo, reply, room, guard))
             .await?;
         crate::pipelining::queued();
         let done = answer.await.map_err(|_| self.closed())?;

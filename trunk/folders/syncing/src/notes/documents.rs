@@ -12,6 +12,7 @@ use rhizome_doc::{Batch, Conflict, Documents, HistoryEntry, Mutation, Record, Su
 use rhizome_engine::{HistoryReader, record_at_start};
 use rhizome_files::NOTES;
 use rhizome_folder::StoreError;
+use rhizome_handlers::write::WriteDone;
 use rhizome_handlers::{EditGuard, Platform, conflict, history, write};
 use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_identity::DeviceId;
@@ -94,6 +95,18 @@ impl Write {
         let texts = (revision.is_none() && mutations.iter().any(is_save)).then(|| texts_of(record));
         let document = document.clone();
         (!mutations.is_empty()).then_some(Self { document, mutations, revision, texts })
+    }
+
+    /// A copy without the mutations, if they expect anything of the note.
+    fn expectation(&self) -> Option<Self> {
+        let (document, revision, texts) =
+            (self.document.clone(), self.revision, self.texts.clone());
+        (revision.is_some() || texts.is_some()).then_some(Self {
+            document,
+            mutations: Vec::new(),
+            revision,
+            texts,
+        })
     }
 
     /// Whether the note is still as the mutations expect it.
@@ -368,6 +381,22 @@ impl Notes {
         Ok(name)
     }
 
+    /// A save that followed an unseen edit would look sequential, and their overlap would stay.
+    /// So the replica checks the notes again as it appends.
+    async fn append(&self, writes: &[&Write]) -> Result<WriteDone, ApiError> {
+        let batch = Batch::new(writes.iter().flat_map(|write| write.mutations.clone()).collect());
+        let expected = Vec::from_iter(writes.iter().filter_map(|write| write.expectation()));
+        if expected.is_empty() {
+            return write::save(&*self.replica, DEFAULT_APP, &batch).await;
+        }
+        let body = write::checked_body(&*self.replica, DEFAULT_APP, &batch)?;
+        let done = self.replica.handle.write_if(DEFAULT_APP, body, move |index| {
+            let record = |it: &Write| Documents::new(DEFAULT_APP).record(index, &it.document);
+            expected.iter().all(|it| record(it).is_ok_and(|record| it.fits(record.as_ref())))
+        });
+        done.await?.ok_or_else(|| ApiError::new(Problem::PRECONDITION, "the note has changed"))
+    }
+
     fn write_batch(
         &self,
         writes: &[&Write],
@@ -384,9 +413,7 @@ impl Notes {
         if fresh.is_empty() {
             return Ok(());
         }
-        let batch = Batch::new(fresh.iter().flat_map(|write| write.mutations.clone()).collect());
-        let saved = self.runtime.block_on(write::save(&*self.replica, DEFAULT_APP, &batch));
-        let applied = saved.and_then(|done| {
+        let applied = self.runtime.block_on(self.append(&fresh)).and_then(|done| {
             write::took_effect(&*self.replica, DEFAULT_APP, (done.log, done.seq), Problem::EXISTS)
         });
         match (applied, fresh.as_slice()) {

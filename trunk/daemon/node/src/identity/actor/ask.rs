@@ -22,7 +22,7 @@ pub type Look = Box<dyn FnOnce(&Replica, &Access<'_, '_>) + Send>;
 /// What an actor can be asked.
 pub enum Ask {
     /// Write an event, and then give back the room that it takes.
-    Write(Write, Option<Echo>, Reply<WriteDone>, OwnedSemaphorePermit),
+    Write(Write, Option<Echo>, Reply<WriteDone>, OwnedSemaphorePermit, Option<Guard>),
     /// Write events again that were set aside.
     BringBack(BringBack, Reply<WriteDone>),
     /// Change the identity.
@@ -147,3 +147,6 @@ impl Ask {
         if let Message::Run { run } = &**message { run.events() } else { 0 }
     }
 }
+
+/// Tells from the index whether a write is still wanted. No event arrives between the two.
+pub type Guard = Box<dyn FnOnce(&dyn rhizome_log::Index) -> bool + Send>;

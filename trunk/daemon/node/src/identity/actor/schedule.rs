@@ -78,7 +78,7 @@ mod tests {
                 let write =
                     Write { ticket: Ticket(0), app: "app".into(), schema: None, body: vec![] };
                 let permit = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
-                Ask::Write(write, None, oneshot::channel().0, permit)
+                Ask::Write(write, None, oneshot::channel().0, permit, None)
             }
             _ => Ask::Close,
         }
