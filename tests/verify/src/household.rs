@@ -10,7 +10,7 @@ use std::path::Path;
 const FOLDER: &str = "trunk/cli/test/household";
 
 /// The scripts of the default run. Nightly runs have all.
-const SCRIPTS: [&str; 14] = [
+const SCRIPTS: [&str; 15] = [
     "corrupt-only-copy",
     "evicted-backup",
     "evicted-direct",
@@ -25,6 +25,7 @@ const SCRIPTS: [&str; 14] = [
     "reports",
     "select-unsaved",
     "vault-overlap",
+    "vault-simultaneous",
 ];
 
 const SEEDS: (u64, u64) = (0, 3);
