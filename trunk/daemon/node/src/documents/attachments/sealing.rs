@@ -132,7 +132,7 @@ impl Shelf {
 }
 
 impl Drop for Shelf {
-    /// Whoever then deletes the leftovers of a failed import must find all blocks stored.
+    /// The clean-up of a failed import must find all blocks stored.
     fn drop(&mut self) {
         drop(self.storing.take().map(|storing| block_in_place(|| storing.recv())));
     }
