@@ -76,7 +76,7 @@ export async function copyPod(world, { pod }) {
   return 'copied';
 }
 
-/** Puts the copy back on a green pod, and lets it sync first, as `docs/guide/rollback.md` says. */
+/** Puts the copy back on a green pod, and lets it sync first, as `docs/guide/lost.md` says. */
 export async function putBackPod(world, { pod }) {
   const path = world.podCopies.get(pod);
   if (!path || pod.pin) return undefined;

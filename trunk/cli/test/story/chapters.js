@@ -111,7 +111,7 @@ async function addPhone(story) {
   await linkPhone(story, story.laptop);
 }
 
-// folders.md, vault.md
+// folders.md, notes.md
 
 /** Only one device runs at a time. */
 async function workOffline(story) {
@@ -229,7 +229,7 @@ async function reconnectDesktop(story) {
   await run(story.desktop, 'peer add', address(story));
 }
 
-// pins.md, backup.md
+// backup.md
 
 /** Ana keeps only her phone, her recovery kit and the backup disk. */
 async function loseEverything(story) {
