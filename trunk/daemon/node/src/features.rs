@@ -58,7 +58,8 @@ pub trait IdentityHook: Send + Sync {
     /// The control log changed. Also runs once after opening.
     async fn control_changed(&self, _node: &Node, _identity: &Arc<Identity>) {}
 
-    /// A space was opened or its control log changed. The other hooks do not run for spaces.
+    /// A space was opened, or its control log or its connections changed. The other hooks do not
+    /// run for spaces.
     fn space_changed(&self, _node: &Node, _space: &Arc<Identity>) {}
 
     /// This device was removed from the identity. May run more than once.

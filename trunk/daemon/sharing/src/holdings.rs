@@ -62,6 +62,13 @@ impl Membership {
         Ok(Copies::without(space, &own).await)
     }
 
+    /// Whether the keyring lacks the address of the space's voter, although this device knows one.
+    async fn is_move_unrecorded(&self, space: &Identity, entry: &Entry) -> Result<bool, ApiError> {
+        let (voter, addresses) = self.voter(space).await?;
+        let is_other = voter != space.handle.device() && !self.is_read_only_copy();
+        Ok(is_other && !addresses.is_empty() && !entry.voters().contains_key(&voter))
+    }
+
     async fn holding(&self, entry: &Entry, is_bound: bool) -> Result<Holding, ApiError> {
         let name = &entry.name;
         let warning =
@@ -99,12 +106,17 @@ impl Membership {
                 format!("sync your other devices, or: rhizome space rescue {}", word(name));
             warning("this device lacks your current member key, which a restore needs", &action)
         });
+        let unrecorded = (!is_removed && self.is_move_unrecorded(&space, entry).await?).then(|| {
+            self.slot().wake();
+            warning("it has moved, and a restore would not find it yet", "no action needed; saving")
+        });
         let copies = self.copies(&space, entry).await?;
         Ok(Holding::new(SPACE, entry.id().to_owned(), name.clone(), copies, backup)
             .with_host(self.hosting_peer().await?)
             .with_replica(space)
             .with_findings(findings)
             .with_findings(keyless)
+            .with_findings(unrecorded)
             .with_findings(failure.map(|failure| warning(&failure, "rhizome space list"))))
     }
 }

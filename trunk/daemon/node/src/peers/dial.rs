@@ -195,7 +195,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                 }
             }
             Some(ended) = sessions.next() => note_closed(&identity, &mut pauses, ended).await,
-            () = identity.handle.tracker.opened() => cancel_connected(&identity, &mut dialled),
+            () = identity.handle.tracker.opened() => note_opened(&node, &identity, &mut dialled),
             () = identity.wake.notified() => {
                 // Who was seen somewhere else is not waited for where it was.
                 dialled.retain(|device, one| one.is_current(&identity, device));
@@ -204,6 +204,14 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                 }
             }
         }
+    }
+}
+
+/// A new connection in a space can confirm its voter's address, which the keyring then records.
+fn note_opened(node: &Node, identity: &Arc<Identity>, dialled: &mut BTreeMap<DeviceId, Dialled>) {
+    cancel_connected(identity, dialled);
+    if identity.is_space() && !identity.hosted {
+        node.hooks().for_each(|hook| hook.space_changed(node, identity));
     }
 }
 

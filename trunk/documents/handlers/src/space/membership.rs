@@ -191,10 +191,7 @@ impl Membership {
     }
 
     /// The voter of the space and its addresses.
-    pub(super) async fn voter(
-        &self,
-        space: &dyn Platform,
-    ) -> Result<(DeviceId, Vec<String>), ApiError> {
+    pub async fn voter(&self, space: &dyn Platform) -> Result<(DeviceId, Vec<String>), ApiError> {
         let voter = space.look(|it, _| it.control().state().voters().first().copied()).await?;
         let voter = voter.unwrap_or_else(|| space.device());
         Ok((voter, self.platform.addresses(space, voter).await?))

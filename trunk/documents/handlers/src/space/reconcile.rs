@@ -193,7 +193,9 @@ impl Membership {
             platform.sponsor(self, person, space).await?;
         }
         let (voter, addresses) = self.voter(space).await?;
-        if voter == space.device() || platform.connected(space).contains(&voter) {
+        // A restored device finds the space only through the keyring, so any address beats none.
+        let is_new = !entry.voters().contains_key(&voter);
+        if is_new || voter == space.device() || platform.connected(space).contains(&voter) {
             self.update(&|entry| entry.note_voter(voter, &addresses)).await?;
         }
         Ok(())
