@@ -2,6 +2,12 @@
 
 use crate::config::Config;
 use crate::report::Reason;
+use rhizome_files::RelPath;
+
+/// The formats of cameras, scanners and recorders, which number their files and reuse the numbers.
+const RECORDING_EXTENSIONS: &str = "3gp aac arw avi avif bmp cr2 cr3 crw dng flac gif heic heif \
+    insv jpeg jpg m2ts m4a m4v mkv mod mov mp3 mp4 mpg mts mxf nef nrw ogg opus orf pdf pef png \
+    raf raw rw2 srw tif tiff wav webm webp wma wmv";
 
 /// Which changes pass between a directory and its folder.
 #[derive(Clone, Copy, Debug, Default, Eq, PartialEq)]
@@ -35,6 +41,14 @@ impl Config {
     /// Whether local deletions end versions.
     pub(crate) fn spreads_deletions(&self) -> bool {
         self.saves() && self.mode != Mode::UploadOnly
+    }
+
+    /// Whether other contents at `path` are a new file, so that the earlier one must be kept. The
+    /// user may have deleted it between two scans, and a memory card has no inodes to show that.
+    pub(crate) fn reuses_name(&self, path: &RelPath) -> bool {
+        let extension = path.name().rsplit_once('.').map_or("", |(_, extension)| extension);
+        self.mode == Mode::UploadOnly
+            && RECORDING_EXTENSIONS.split(' ').any(|known| extension.eq_ignore_ascii_case(known))
     }
 
     /// Whether the engine may change the files on the disk.

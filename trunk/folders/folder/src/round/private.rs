@@ -15,7 +15,10 @@ use rhizome_files::{Digest, Kind, RelPath, VersionId};
 impl Round<'_> {
     /// Like [`Trees::save`], but making a path private counts as an edit.
     pub(super) fn plan_save(&mut self, path: &RelPath, changed: &Changed, sha256: Digest) -> Save {
+        let old = self.state.trees.agreed.get(path.as_str());
+        let is_replaced = old.is_some_and(|old| old.stamp.size > 0 && old.version.sha256 != sha256);
         match self.state.trees.save(path, changed, sha256) {
+            Save::Edit if is_replaced && self.config.reuses_name(path) => Save::Create,
             Save::Restamp if self.became_private(path, changed.found) => Save::Edit,
             plan => plan,
         }

@@ -98,6 +98,21 @@ fn a_reused_name_in_an_upload_only_directory_keeps_every_file() {
 }
 
 #[test]
+fn a_photo_that_takes_a_name_between_two_scans_keeps_the_earlier_one() {
+    let mut rig = with_mode(Rig::with(["IMG_0001.JPG", "list.txt"]), Mode::UploadOnly);
+    for line in 2..5 {
+        rig.remove(DESK, "IMG_0001.JPG");
+        rig.write(DESK, "IMG_0001.JPG", &[line]);
+        rig.write(DESK, "list.txt", &[line + 10]);
+        rig.sync();
+        assert_eq!(rig.read(LAPTOP, "IMG_0001.JPG"), Some(vec![line]));
+    }
+    let mut lines = Vec::from_iter(rig.names(LAPTOP).iter().flat_map(|it| rig.read(LAPTOP, it)));
+    lines.sort();
+    assert_eq!(lines.concat(), [0, 2, 3, 4, 14]);
+}
+
+#[test]
 fn a_receive_only_directory_keeps_and_lists_local_changes() {
     let mut rig = with_mode(Rig::with(["deleted", "edited", "updated"]), Mode::ReceiveOnly);
     rig.remove(DESK, "deleted");
