@@ -129,6 +129,10 @@ async fn browser_method(
     if let Some(verb) = method.strip_prefix("account.") {
         return Ok(success(method, account::method(browser, verb, request).await?.to_string()));
     }
+    if method == "replica.rejected" {
+        let request: Json = parsed(request)?;
+        return Ok(success(method, crate::rejected::list(browser, request["app"].as_str()).await?));
+    }
     let data = browser.with(|replica, clock| {
         Ok(match method {
             api::SnapshotPrune::NAME => {

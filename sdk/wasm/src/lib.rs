@@ -30,6 +30,7 @@ mod opening;
 mod overview;
 mod platform;
 mod rehearsal;
+mod rejected;
 mod reopen;
 mod replica;
 mod safety;

@@ -22,6 +22,7 @@ use rhizome_identity::{
 };
 use rhizome_log::Overlay;
 use rhizome_replica::{Access, Effect, Founding, Input, Tick, Ticket, found};
+use rhizome_request::CutOff;
 use rhizome_store::{Disk, Store};
 use serde::Serialize;
 use std::sync::Arc;
@@ -52,6 +53,9 @@ pub struct Standing {
     pub settled: bool,
     /// Whether the person removed this device: it hears nothing new.
     pub removed: bool,
+    /// Why, if it was removed from a space.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<&'static str>,
     /// How often somebody of the identity was caught lying, since this was opened.
     pub alarms: u64,
     /// Whether changes are missing because the storage is damaged: given up when this was opened,
@@ -195,6 +199,9 @@ impl Replica {
             current: replica.is_current(),
             settled: replica.has_settled(),
             removed: !replica.control().state().is_live(&replica.device()),
+            cause: CutOff::of(replica, &replica.device())
+                .filter(|it| *it != CutOff::Identity)
+                .map(CutOff::cause),
             alarms: self.alarms,
             damaged: self.has_given_up || self.store.met_damage() || self.lacks_changes(),
             overruled: replica.is_overruled(),

@@ -9,7 +9,7 @@ use rhizome_engine::Work;
 use rhizome_handlers::write::{self, WriteDone};
 use rhizome_log::Overlay;
 use rhizome_replica::{Effect, Input, Ticket, Write};
-use rhizome_request::{api_error, check_outcome};
+use rhizome_request::{api_error, check_outcome, explain_refusal};
 use rhizome_schema::DocPath;
 
 /// A write that the documents allow, as they are now.
@@ -104,7 +104,8 @@ impl Replica {
         let done = self.work_all(clock, work);
         let answer = |(write, ticket): (&Checked, u64)| {
             let done = done.as_ref().map_err(ApiError::clone)?;
-            let done = written(&done.effects, Ticket(ticket))?;
+            let done = written(&done.effects, Ticket(ticket));
+            let done = done.map_err(|error| explain_refusal(self.engine.replica(), error))?;
             let event = (done.log, done.seq);
             check_outcome(&write.documents, &self.index, event, Problem::ABORTED)?;
             let reached = write::reached(self.engine.replica(), event);

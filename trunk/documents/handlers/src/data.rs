@@ -164,7 +164,7 @@ pub(crate) async fn wait(
     if is_named && !replica.look(is_own).await? {
         return Err(ApiError::new(Problem::INVALID, "the receipt is not for a write by this app"));
     }
-    replica.replicated(write, Wait::of(Some(request.level), request.timeout_ms)).await?;
+    write::replicated(&*replica, write, Wait::of(Some(request.level), request.timeout_ms)).await?;
     let outcome = write::took_effect(&*replica, &app, write, Problem::PRECONDITION);
     // The user's own writes share this log, and a reason can name a document outside the grant.
     if app == rhizome_request::DEFAULT_APP

@@ -31,6 +31,6 @@ pub use methods::register;
 pub use platform::{Freshness, Profile, SpacePlatform};
 pub use routing::stale_not_found;
 pub use slot::Slot;
-pub(crate) use sync::join_all;
 pub use sync::{Guard, Lock};
+pub(crate) use sync::{join_all, race};
 pub use wait::SyncWait;

@@ -2,13 +2,16 @@
 
 use crate::context::Context;
 use crate::platform::{Platform, Reached};
+use crate::space::race;
 use crate::{files, receipt, scrub};
 use rhizome_api::data::{Read, WriteAnswer};
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_doc::{Batch, BatchError, Mutation, READS_MAX, Terms};
 use rhizome_log::{EventId, LogId, Overlay, Position};
 use rhizome_replica::Replica;
-use rhizome_request::{api_error, check_outcome, check_verdict_known, write_conflict};
+use rhizome_request::{
+    api_error, check_outcome, check_verdict_known, cut_off_write, explain_refusal, write_conflict,
+};
 use rhizome_schema::DocPath;
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -91,7 +94,12 @@ pub async fn write_own(
 ///
 /// Fails if the batch is invalid, a precondition does not hold, or the replica refuses it.
 pub async fn save(replica: &dyn Platform, app: &str, batch: &Batch) -> Result<WriteDone, ApiError> {
-    replica.append(app, checked_body(replica, app, batch)?).await
+    match replica.append(app, checked_body(replica, app, batch)?).await {
+        Err(error) if error.id == Problem::NOT_PERMITTED.id => {
+            Err(replica.look(move |replica, _| explain_refusal(replica, error)).await?)
+        }
+        outcome => outcome,
+    }
 }
 
 /// The body of the event that [`save`] appends.
@@ -148,6 +156,27 @@ pub async fn confirm(
         reached
     };
     Ok(response(&paths_of(batch), &done, is_transaction, reached))
+}
+
+/// Waits for a durability level, or fails as soon as the write's author is cut off.
+pub(crate) async fn replicated(
+    replica: &dyn Platform,
+    write @ (log, seq): (LogId, u64),
+    wait: Wait,
+) -> Result<(), ApiError> {
+    let mut refusal = None;
+    let cut_off = Box::pin(async {
+        let is_decided =
+            move |it: &Replica| it.is_committed(&log, seq) || cut_off_write(it, write).is_some();
+        // `Platform::replicated` reports a closed replica.
+        drop(replica.until(Box::new(is_decided)).await);
+        match replica.look(move |it, _| cut_off_write(it, write)).await {
+            Ok(Some(error)) => refusal = Some(error),
+            _ => std::future::pending().await,
+        }
+    });
+    let reached = race(replica.replicated(write, wait), cut_off).await;
+    reached.or(refusal.map(Err)).expect("one of the two futures has finished").map(drop)
 }
 
 /// How far a write has replicated, from the replica's state alone.

@@ -83,7 +83,7 @@ pub(crate) async fn show(
     let mut changes = Vec::new();
     for places in entry.waiting().chunks(OPENED_MAX) {
         for (seq, payload) in kept::open(replica, entry.range.log, places.to_vec()).await? {
-            changes.extend(payload.iter().flat_map(|payload| lines(seq, payload)));
+            changes.extend(payload.iter().flat_map(|it| self::changes(seq, it.hlc.ms(), &it.body)));
         }
         if changes.len() > limit {
             break;
@@ -232,9 +232,10 @@ async fn describe(
     Ok(info)
 }
 
-/// Summarizes a change, one line for each document.
-fn lines(seq: u64, payload: &Payload) -> Vec<Change> {
-    let Ok(batch) = Batch::from_body(&payload.body) else { return Vec::new() };
+/// Summarizes an event's batch, with one item for each document.
+#[must_use]
+pub fn changes(seq: u64, at_ms: u64, body: &[u8]) -> Vec<Change> {
+    let Ok(batch) = Batch::from_body(body) else { return Vec::new() };
     let mut paths: Vec<(DocPath, Summary)> = Vec::new();
     for mutation in &batch.ops {
         let does = Summary::of(&mutation.op);
@@ -245,7 +246,7 @@ fn lines(seq: u64, payload: &Payload) -> Vec<Change> {
     }
     let line = |(path, does): (DocPath, Summary)| Change {
         at: seq,
-        at_ms: payload.hlc.ms(),
+        at_ms,
         fields: rhizome_request::assigned(&batch, &path),
         path: path.as_str().to_owned(),
         kind: does.as_str().to_owned(),

@@ -80,7 +80,7 @@ impl<T: Default> Drop for Guard<'_, T> {
 }
 
 /// The output of `first`, unless `second` resolves before it. The other future is cancelled.
-pub(super) async fn race<T>(
+pub(crate) async fn race<T>(
     mut first: BoxFuture<'_, T>,
     mut second: BoxFuture<'_, ()>,
 ) -> Option<T> {
