@@ -84,7 +84,7 @@ async function linkPodWithoutPublicNames({ fleet, ana, other }) {
 
 async function limitSpaces({ ben, other }) {
   for (let n = 0; n < 16; n++) await ben.spaces.create(`Space ${n}`);
-  await ben.spaces.create('One more');
+  await assert.rejects(ben.spaces.create('One more'), /at most 16 spaces/);
   assert.equal(await tenantCount(other), 2 + 16);
-  assert.match(JSON.stringify(await ben.ask('space.list', '{}')), /at most 16 spaces/);
+  assert.equal((await ben.spaces.list()).length, 16);
 }

@@ -3,17 +3,20 @@
 use super::hosting::no_cloud_peer;
 use super::{Freshness, Membership, Spaces, person};
 use crate::quarantine;
-use rhizome_api::space::{CreateRequest, JoinRequest, SpaceInfo, SpaceState, UNCONFIRMED};
+use rhizome_api::space::{CreateRequest, JoinRequest, Role, SpaceInfo, SpaceState, UNCONFIRMED};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_block::Gather;
 use rhizome_identity::{ControlLog, DeviceKeys, PublicKeys};
-use rhizome_replica::{NewMember, Replica, found_space};
+use rhizome_replica::{Access, NewMember, Replica, found_space};
 use rhizome_request::api_error;
 use rhizome_space::error::{checked_name, unexpected};
 use rhizome_space::keyring::{Entry, Secrets, free_name};
 use rhizome_space::{Device, Intent, InviteLink, Person, Petition, Request};
 
 const DOWNLOADING: &str = "its documents are still downloading";
+
+const ROLE_NOT_APPLIED: &str = "the invite's writer role was not applied, because you are already \
+                                a reader; ask an owner to change your role";
 
 /// The keys and name of a member who is about to create or join a space.
 struct Newcomer {
@@ -48,7 +51,7 @@ impl Spaces<'_> {
     /// # Errors
     ///
     /// Fails if a name is invalid or taken, the identity has too many spaces, or other members
-    /// could never reach the space.
+    /// could never reach the space. In a browser, that includes a refusal by the cloud peer.
     pub async fn create(&self, request: CreateRequest) -> Result<SpaceInfo, ApiError> {
         let (platform, new) = (self.platform(), Newcomer::new(self, request.member_name).await?);
         if !platform.profile().accepts_connections && request.local {
@@ -75,9 +78,21 @@ impl Spaces<'_> {
         entry.register(&new.person, new.device.keys.device_id());
         membership.install(&entry, &ControlLog::new(genesis), &new.device.keys).await?;
         membership.save(&entry, None).await?;
-        // The space exists; a failure to host it becomes a warning.
-        let _ = membership.reconcile(&mut turn).await;
-        membership.describe().await
+        match membership.reconcile(&mut turn).await {
+            // No other device could ever get a copy from this one.
+            Err(error)
+                if error.id == Problem::PEER_REFUSED.id
+                    && !platform.profile().accepts_connections =>
+            {
+                membership.delete(&entry).await?;
+                platform.close(&membership, true).await?;
+                let message = format!("cannot create the space: {}", error.message);
+                Err(ApiError { message, ..error }
+                    .hint("delete a space that you own, or ask the host's operator for more"))
+            }
+            // The space exists; a failure to host it becomes a warning.
+            _ => membership.describe().await,
+        }
     }
 
     /// Joins a space, and waits briefly for its documents. An interrupted join is resumed.
@@ -101,7 +116,10 @@ impl Spaces<'_> {
             if earlier.is_listed() || earlier.app != new.app && new.app.is_some() {
                 self.usable(earlier.id())?;
             }
-            if let Some(info) = membership.resume(&link, &mut turn).await? {
+            if let Some(mut info) = membership.resume(&link, &mut turn).await? {
+                if info.role == Some(Role::Reader) && membership.admits_writers(&link).await? {
+                    info.warnings.push(ROLE_NOT_APPLIED.to_owned());
+                }
                 return Ok(info);
             }
         }
@@ -192,6 +210,22 @@ impl Membership {
         let mut info = self.describe().await?;
         info.warnings.extend((!is_synced).then(|| UNCONFIRMED.to_owned()));
         Ok(Some(info).filter(|info| info.state != SpaceState::Removed))
+    }
+
+    /// Whether the link is an open invite for writers. The voter is asked about an unknown one.
+    async fn admits_writers(&self, link: &InviteLink) -> Result<bool, ApiError> {
+        let (space, key) = (self.opened().await?, link.keys().device_id());
+        let now_ms = space.tick().now_ms;
+        let admits = move |it: &Replica, _: &Access<'_, '_>| {
+            let invite = it.control().state().space()?.invite(&key)?;
+            let is_open = invite.is_open() && invite.expires_ms > now_ms;
+            Some(is_open && invite.role != rhizome_identity::Role::Reader)
+        };
+        let mut known = space.look(admits).await?;
+        if known.is_none() && self.follow_link(link).await.is_ok() {
+            known = space.look(admits).await?;
+        }
+        Ok(known == Some(true))
     }
 
     /// Adopts the link's voter, if the control log that it serves confirms it. This reconnects a
