@@ -14,6 +14,7 @@ import { devServer } from '../neighbours.js';
 import { Owner } from '../ownership.js';
 import { Router } from '../spaces/replica/router.js';
 import { loadReplica } from '../wasm.js';
+import { isCleared } from './storage-probe.js';
 import { WriteActivity } from './write-activity.js';
 
 /** Questions among tabs, which the local API does not know. */
@@ -27,7 +28,7 @@ const END_ALL = 'end-all';
 const IN_SPACE = ' in a space';
 
 /** Requests that are safe to repeat without the leader's record of its answers. */
-const READS = /^(standing|genesis|activity|\w+\.(get|query|aggregate|read|list|show|history|search|changes|status|overview|pending|holdings))\b/;
+const READS = /^(standing|genesis|activity|\w+\.(get|query|aggregate|read|list|show|history|search|changes|status|overview|pending|holdings|wait|rejected))\b/;
 
 /** How long a tab that could not take over waits before it tries again, in milliseconds. */
 const TRY_AGAIN_MS = 1_000;
@@ -38,6 +39,9 @@ const STILL_LOADING = Symbol('still loading');
 
 /** How long closing waits for answers, once somebody has the pod. What is asked of other devices may take longer. */
 const ANSWERED_MS = 2_000;
+
+/** After this long without an answer or a leader, a tab checks whether the site's data still exists. */
+const PROBE_MS = 2_000;
 
 /** A tab's way to the replica, wherever that is. */
 export class Tabs {
@@ -74,6 +78,7 @@ export class Tabs {
   /** Whether this tab wants the network; and if it leads, which tabs do not. */
   #isOnline = true;
   #offline = new Set();
+  #isProbing = false;
 
   /** Opens the pod of a name, which `linking` makes a device; resolves once some tab has it. */
   static async open(name, linking) {
@@ -123,7 +128,22 @@ export class Tabs {
     asked.answer = new Promise((resolve, reject) => Object.assign(asked, { resolve, reject }));
     this.#asked.set(n, asked);
     this.#send({ kind: 'ask', n, method, request });
+    this.#probeWhileStalled();
     return asked.answer;
+  }
+
+  /** Fails with `data-loss` if the site's data is deleted and the leader never reports it. */
+  async #probeWhileStalled() {
+    if (this.#isProbing) return;
+    this.#isProbing = true;
+    while (!this.#isClosed && (this.#asked.size > 0 || !this.#leader)) {
+      const last = this.#last;
+      await pause(PROBE_MS);
+      const [oldest] = this.#asked.keys();
+      const isStalled = !this.#isClosed && this.source && (oldest <= last || !this.#leader);
+      if (isStalled && (await isCleared(this.#name).catch(() => false)) && !this.#isClosed) this.#lose(cleared());
+    }
+    this.#isProbing = false;
   }
 
   /** As [`Pod.standing`]. */
@@ -355,6 +375,7 @@ export class Tabs {
     if (!pod) return;
     this.#leader = undefined;
     this.#pod = undefined;
+    this.#probeWhileStalled();
     // Should this tab lead again, all tell it anew what they want.
     this.#offline.clear();
     for (const ends of this.#served.values()) {

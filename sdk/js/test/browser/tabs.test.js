@@ -268,6 +268,37 @@ test('tabs whose data the browser deletes', { skip }, async (t) => {
     assert.equal(await second.evaluate(write), 'data-loss');
   });
 
+  await t.test('calls that the leading tab never answers fail after the deletion, and only then', async () => {
+    const leader = await browser.tab();
+    await openIn([leader, second], 'stalled');
+    const debugging = await browser.context.newCDPSession(leader);
+    await debugging.send('Debugger.enable');
+    const stall = async () => {
+      const paused = new Promise((resolve) => debugging.once('Debugger.paused', resolve));
+      await debugging.send('Runtime.evaluate', { expression: 'setTimeout(() => { debugger; })' });
+      await paused;
+    };
+    await second.evaluate(() => {
+      const { close } = IDBDatabase.prototype;
+      IDBDatabase.prototype.close = function () {
+        globalThis.hasProbed = true;
+        close.call(this);
+      };
+    });
+    await stall();
+    const slow = second.evaluate(write);
+    await until('the waiting tab has checked the storage', () => second.evaluate('globalThis.hasProbed'));
+    await debugging.send('Debugger.resume');
+    assert.equal(await slow, 'written');
+
+    await stall();
+    await clear();
+    const status = () => rhizome.status().catch(({ code }) => code);
+    assert.deepEqual(await Promise.all([second.evaluate(write), second.evaluate(status)]), ['data-loss', 'data-loss']);
+    await debugging.send('Debugger.resume');
+    await leader.close();
+  });
+
   await t.test('a write that closing cuts short is said to be in doubt', async () => {
     const told = await third.evaluate(async () => {
       await open('doubt');
