@@ -11,18 +11,25 @@ export function nameOf(what, name, more = []) {
   return name;
 }
 
-/** Whether the options of a `set` ask for a merge. */
-export function merges(options = false) {
+/** Whether the options of a `set` ask for a merge. The caller handles the option named `other`. */
+export function merges(options = false, other = undefined) {
   // As in `isKnown && { merge: true }`.
   if (options === false) return false;
   if (typeof options !== 'object' || options === null) {
     throw RhizomeError.invalid(`set(): options must be an object such as { merge: true }, got ${described(options)}`);
   }
   const { merge = false, ...others } = options;
-  const [unknown] = Object.keys(others);
+  const unknown = Object.keys(others).find((name) => name !== other);
   if (unknown) throw RhizomeError.invalid(`set(): unknown option \`${unknown}\`; use { merge: true } to keep other fields`);
   if (typeof merge !== 'boolean') throw RhizomeError.invalid(`set(): merge must be a boolean, got ${described(merge)}`);
   return merge;
+}
+
+/** Whether the options of a write ask to wait for its commit. */
+export function waitsForCommit(options) {
+  const wait = options?.wait ?? 'local';
+  if (wait === 'local' || wait === 'committed') return wait === 'committed';
+  throw RhizomeError.invalid(`wait must be 'local' or 'committed', got ${described(wait)}`);
 }
 
 /** A function that is called later, when nobody could be told that it is none. */

@@ -1,6 +1,6 @@
 // Several writes that happen together or not at all.
 
-import { checkNoField, described, merges } from './arguments.js';
+import { checkNoField, described, merges, waitsForCommit } from './arguments.js';
 import { during } from './during.js';
 import { RhizomeError } from './error.js';
 import { opaque } from './opaque.js';
@@ -81,14 +81,17 @@ export class Batch extends Writes {
   }
 
   /** Does them all, once. Durable here when it resolves. */
-  async commit() {
+  async commit(options) {
+    const waits = waitsForCommit(options);
     during('commit', () => this.#checkOpen());
     this.#isCommitted = true;
+    let saved;
     try {
-      if (this._ops.length > 0) await this.#db.ask('data.batch', `"ops":[${this._ops.join()}]`);
+      if (this._ops.length > 0) saved = await this.#db.ask('data.batch', `"ops":[${this._ops.join()}]`);
     } catch (error) {
       this.#isCommitted = false;
       throw error;
     }
+    if (saved && waits) await this.#db._committed(saved);
   }
 }

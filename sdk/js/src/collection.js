@@ -222,9 +222,9 @@ export class Collection extends Query {
   }
 
   /** Writes a new document. */
-  async add(fields) {
+  async add(fields, options) {
     const ref = this.doc();
-    await ref._set('add', fields, false);
+    await ref._set('add', fields, false, options);
     return ref;
   }
 }

@@ -1,9 +1,9 @@
 // The documents of one app.
 
-import { checkFunction, nameOf } from './arguments.js';
+import { checkFunction, nameOf, waitsForCommit } from './arguments.js';
 import { Batch } from './batch.js';
 import { Collection, Query } from './collection.js';
-import { Document, DocumentRef } from './document.js';
+import { Document, DocumentRef, rejectedWrite } from './document.js';
 import { RhizomeError } from './error.js';
 import { unheard } from './isolated.js';
 import { opaque } from './opaque.js';
@@ -13,6 +13,7 @@ import { search } from './search.js';
 import { Presence } from './spaces/presence.js';
 import { Proposals, propose } from './spaces/proposals.js';
 import { transact } from './transaction.js';
+import { unconfirmed, verdict } from './verdict.js';
 import { Lensed } from './views/lensed.js';
 import { Stream } from './views/stream.js';
 
@@ -23,6 +24,8 @@ export class Database {
   }
 
   #rhizome;
+  /** Writes commit in order, so they wait in turn and leave the connection free for other requests. */
+  #lastVerdict = Promise.resolve();
 
   constructor(rhizome, app) {
     this.#rhizome = rhizome;
@@ -96,6 +99,24 @@ export class Database {
    */
   transaction(update, options) {
     return transact(this, update, options);
+  }
+
+  /** The user's writes that were saved and then rejected at commit, newest first. */
+  async rejectedWrites() {
+    const db = new Database(this.#stored, this.app);
+    return (await this.#stored.ask('replica.rejected', JSON.stringify({ app: this.app }))).map((told) => rejectedWrite(db, told));
+  }
+
+  /** @private Sends a write. With `wait: 'committed'` in `options`, it settles with the verdict. */
+  _write(method, members, options) {
+    return waitsForCommit(options) ? this.ask(method, members).then((saved) => this._committed(saved)) : this.ask(method, members);
+  }
+
+  /** @private */
+  async _committed({ receipt }) {
+    const waiting = this.#lastVerdict.then(() => verdict(this.#stored, this.app, receipt));
+    this.#lastVerdict = waiting.catch(() => {});
+    if (!(await waiting)) throw unconfirmed('write', 'this device was linked again');
   }
 
   /** @private Changes when the documents may be those of another identity than before. */

@@ -2,7 +2,7 @@
 
 import { checkFunction, checkNoField, described, merges, nameOf } from './arguments.js';
 import { during } from './during.js';
-import { RhizomeError } from './error.js';
+import { RhizomeError, replicaError } from './error.js';
 import { changeOf, lostOf } from './history.js';
 import { List } from './list.js';
 import { opaque } from './opaque.js';
@@ -11,6 +11,15 @@ import { TAGS, TO_TEXT, decodeFields, encodeFields, encodeSet, tagged } from './
 
 /** How values are read; references lead to documents of the same pod. */
 const tagsOf = (db) => ({ ...TAGS, $reference: (path) => new DocumentRef(db, path) });
+
+/** An item of `replica.rejected`, as apps get it. */
+export function rejectedWrite(db, { id, error, changes }) {
+  const change = (told) => {
+    const { kind, fields } = changeOf(told, tagsOf(db));
+    return { ref: new DocumentRef(db, told.path), kind, fields };
+  };
+  return { id, at: new Date(changes[0].at_ms), error: replicaError(error), changes: changes.map(change) };
+}
 
 /** A document as it was read. */
 export class Document {
@@ -83,19 +92,19 @@ export class DocumentRef {
 
   /** Writes it whole; with `merge`, only the fields that are given. Durable here when it resolves. */
   async set(fields, options) {
-    await this._set('set', fields, merges(options));
+    await this._set('set', fields, merges(options, 'wait'), options);
   }
 
   /** @private `caller` is the function that error messages name. */
-  _set(caller, fields, merge) {
+  _set(caller, fields, merge, options) {
     const members = during(caller, () => encodeSet(fields, merge));
-    return this.#db.ask('data.set', `"path":${JSON.stringify(this.path)},${members}`);
+    return this.#db._write('data.set', `"path":${JSON.stringify(this.path)},${members}`, options);
   }
 
   /** Changes fields, which are named with dots where they lie deeper. It must exist. */
-  async update(fields) {
+  async update(fields, options) {
     const update = `"path":${JSON.stringify(this.path)},"fields":${during('update', () => encodeFields(fields))}`;
-    await this.#db.ask('data.update', update);
+    await this.#db._write('data.update', update, options);
   }
 
   /** Opens a field as a text that several people write at once. The document must exist. */
@@ -113,9 +122,9 @@ export class DocumentRef {
   }
 
   /** Removes it. */
-  async delete(field) {
-    checkNoField(field);
-    await this.#db.ask('data.delete', `"path":${JSON.stringify(this.path)}`);
+  async delete(options) {
+    checkNoField(options);
+    await this.#db._write('data.delete', `"path":${JSON.stringify(this.path)}`, options);
   }
 
   /**

@@ -1,6 +1,7 @@
 // What goes wrong, with the sixteen codes of Firestore and what helps.
 
 import { shared } from './copies.js';
+import { hintForApp } from './hints.js';
 
 /** An error of the pod: `code` is one of Firestore's sixteen, `id` the pod's own (`RZ-0104`). */
 export class RhizomeError extends Error {
@@ -33,10 +34,13 @@ export class RhizomeError extends Error {
   }
 }
 
+/** An error of this program's own replica, from its form in the local API. */
+export const replicaError = (error) => new RhizomeError({ ...error, hint: hintForApp(error.hint ?? error.try, error.code) });
+
 /** An error of the replica, which comes as JSON, or of the disk below it. */
 export function told(error) {
   if (error instanceof RhizomeError) return error;
-  if (typeof error === 'string') return new RhizomeError(JSON.parse(error));
+  if (typeof error === 'string') return replicaError(JSON.parse(error));
   if (!isStorage(error)) return error;
   if (error.name === 'VersionError') {
     const message = 'cannot open the pod: its storage was written by a newer version of the SDK';
@@ -79,7 +83,7 @@ export const refusal = (error) => JSON.stringify({ ok: false, error: errorJson(e
 
 /** The data of a parsed response. Throws its error. */
 export function dataOf({ data, error }) {
-  if (error) throw new RhizomeError(error);
+  if (error) throw replicaError(error);
   return data;
 }
 

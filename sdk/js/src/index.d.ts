@@ -88,6 +88,8 @@ export interface Status {
   settled: boolean;
   /** The person removed this device. */
   removed: boolean;
+  /** Why, if it was removed from a space. After a demotion, the device enrolls again by itself. */
+  cause?: string;
   /** How many lies of other devices were caught. */
   alarms: number;
   /** Changes are missing because the storage is damaged: given up at opening, or waited for from other devices. */
@@ -128,7 +130,7 @@ export class Rhizome {
   uploadAttachment(data: Blob | ArrayBuffer | ArrayBufferView, options?: UploadOptions): Promise<Attachment>;
   /** Reads a file from this device or a connected one. Rejects with `unavailable` if none has it. */
   downloadAttachment(attachment: Attachment, options?: TransferOptions): Promise<Blob>;
-  /** The number of uploads that no other device has acknowledged yet. */
+  /** The number of uploads, private or in a space, that no other device has acknowledged yet. */
   pendingAttachments(): Promise<number>;
   /**
    * Permanently drops all earlier versions, on an unlinked device or an account's admin, and
@@ -241,6 +243,11 @@ export class Database {
   propose(title: string, write: (draft: Draft) => unknown): Promise<Proposal>;
   /** This app's proposals in the space. */
   readonly proposals: Proposals;
+  /**
+   * The user's writes that were saved and then rejected at commit: the newest 100, newest first.
+   * The list survives a reload. It needs an own replica, and shows stored fields, without a schema.
+   */
+  rejectedWrites(): Promise<RejectedWrite[]>;
   /** Writes that happen together or not at all. */
   batch(): Batch;
   /**
@@ -248,6 +255,24 @@ export class Database {
    * result once the writes are committed; `unavailable` at once without the devices that decide.
    */
   transaction<R>(update: (transaction: Transaction) => R | Promise<R>, options?: { maxAttempts?: number }): Promise<R>;
+}
+
+export interface WriteOptions {
+  /**
+   * `local`, the default, resolves once the write is on disk. `committed` waits for the commit, also
+   * while offline, and rejects if the write did not take effect.
+   */
+  wait?: 'local' | 'committed';
+}
+
+export interface RejectedWrite {
+  /** Stable across reloads. */
+  id: string;
+  /** When it was written. */
+  at: Date;
+  error: RhizomeError;
+  /** One item for each document. */
+  changes: ({ ref: DocumentRef } & Pick<Change, 'kind' | 'fields'>)[];
 }
 
 export interface SearchOptions {
@@ -317,6 +342,7 @@ export class Collection<T = Record<string, any>> extends Query<T> {
   doc(): DocumentRef<T>;
   /** One of its documents. */
   doc(id: string): DocumentRef<T>;
+  add(fields: Written<T>, options: WriteOptions | undefined): Promise<DocumentRef<T>>;
   add(fields: Written<T>): Promise<DocumentRef<T>>;
   /** A page of the documents that changed after a cursor, including deletions and late offline writes. */
   changes(options?: { after?: string | null; limit?: number }): Promise<ChangePage<T>>;
@@ -346,10 +372,11 @@ export class DocumentRef<T = Record<string, any>> {
   isEqual(other: unknown): boolean;
   /** `undefined` if it does not exist. */
   get(): Promise<Document<T> | undefined>;
-  set(fields: Written<T>, options?: { merge?: false }): Promise<void>;
-  set(fields: Merged<T>, options: { merge: true }): Promise<void>;
+  set(fields: Written<T>, options?: { merge?: false } & WriteOptions): Promise<void>;
+  set(fields: Merged<T>, options: { merge: true } & WriteOptions): Promise<void>;
   /** Changes fields, named with dots where they lie deeper. */
-  update(fields: Changed<T>): Promise<void>;
+  update(fields: Changed<T>, options?: WriteOptions): Promise<void>;
+  delete(options: WriteOptions | undefined): Promise<void>;
   delete(): Promise<void>;
   watch(listener: (doc: Document<T> | undefined) => void, fail?: (error: RhizomeError) => void): () => void;
   /**
@@ -463,7 +490,8 @@ declare class Writes {
 }
 
 export class Batch extends Writes {
-  /** Does the writes, once; one that failed may be tried again. */
+  /** Does the writes, once; one that was not saved may be tried again. */
+  commit(options: WriteOptions | undefined): Promise<void>;
   commit(): Promise<void>;
 }
 
@@ -495,6 +523,8 @@ export class RhizomeError extends Error {
   readonly code: string;
   readonly id: string;
   readonly hint?: string;
+  /** The link of an unconfirmed invite. It works once this device has synced. */
+  readonly link?: string;
 }
 
 export function increment(by: number | bigint): Operation;

@@ -96,9 +96,11 @@ export class Rhizome extends OpenPod {
     return downloadAttachment(this, attachment, options);
   }
 
-  /** The number of uploads that no other device has acknowledged yet. */
-  pendingAttachments() {
-    return this.ask('attachment.pending', '{}');
+  /** The number of uploads, private or in a space, that no other device has acknowledged yet. */
+  async pendingAttachments() {
+    const [own, spaces] = await Promise.all(['attachment.pending', 'space.holdings'].map((method) => this.ask(method, '{}')));
+    // A space without a replica on this device has no count.
+    return spaces.reduce((sum, { attachments = 0 }) => sum + attachments, own);
   }
 
   /**

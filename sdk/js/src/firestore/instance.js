@@ -4,6 +4,7 @@ import { shared } from '../copies.js';
 import { during } from '../during.js';
 import { opaque } from '../opaque.js';
 import { isNode } from '../platform.js';
+import { verdict } from '../verdict.js';
 import { Absences } from './absences.js';
 import { getApps } from './app.js';
 import { Commits } from './commits.js';
@@ -190,12 +191,17 @@ export class Firestore {
     });
   }
 
-  /** Waits until a write has its place in the order. */
-  async #committed({ durability }) {
+  /** Waits until a write has its place in the order, and fails if it was rejected there. */
+  async #committed({ durability, receipt }) {
     if (durability === 'committed') return;
     try {
-      await this.#once(() => this.#commits.wait());
+      await this.#once(async (pod) => {
+        // The verdict tells what the removal of this device means for this write.
+        await this.#commits.wait().catch((error) => error.code === 'permission-denied' || Promise.reject(error));
+        if (this._settings.writeAck !== 'local') await verdict(pod, this._namespace, receipt);
+      });
     } catch (error) {
+      if (/^write conflicts.*does not exist; create it with set$/s.test(error.message)) error.code = 'not-found';
       if (!this.#ended && error.code !== 'cancelled') throw error;
       // It has not failed: the next instance sends it. Firestore's client leaves the promise open, too.
       await new Promise(() => {});

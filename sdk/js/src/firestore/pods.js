@@ -32,7 +32,9 @@ async function opened(name) {
 export async function enterSpace(pod, { space, memberName }) {
   const isLink = /^rhizome-space:|^https?:.*#|#.{64}/s.test(space);
   const [method, request] = isLink ? ['space.join', { link: space, member_name: memberName }] : ['space.show', { space }];
-  return inSpace(pod, (await pod.ask(method, JSON.stringify(request))).id);
+  const { id, warnings } = await pod.ask(method, JSON.stringify(request));
+  for (const warning of warnings) if (warning.startsWith("the invite's")) console.warn(`Rhizome: ${warning}`);
+  return inSpace(pod, id);
 }
 
 /** Whether the pod has connections, now that an instance wants them, or does not any more. */

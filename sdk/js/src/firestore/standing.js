@@ -10,9 +10,10 @@ const SILENCE_MS = 10_000;
 
 const isOffline = ({ connected, connecting }) => !connected && !connecting;
 
-/** Throws if the person removed this device: it is of no use to wait, or to try again. */
+/** Throws if this device was removed from its identity or space: waiting would not help. */
 export function checkBelongs(status) {
-  if (status?.removed) throw new FirestoreError('permission-denied', 'this device was removed from the identity; link it again');
+  if (!status?.removed) return;
+  throw new FirestoreError('permission-denied', status.cause ?? 'this device was removed from the identity; sign in or link it again');
 }
 
 /** What is known of that, asked as seldom as possible. */

@@ -18,6 +18,10 @@ export async function openSeat(name, linking) {
   if (name === undefined) {
     return new Router(await (linking ? joinPod(async () => new MemoryDisk(), linking) : openPod(new MemoryDisk())));
   }
+  if (globalThis.isSecureContext === undefined) {
+    const hint = "use Node (in Next.js: export const runtime = 'nodejs'), or an in-memory pod";
+    throw RhizomeError.precondition('cannot open a persistent pod: this runtime has neither files nor browser storage', hint);
+  }
   if (!globalThis.isSecureContext) {
     throw RhizomeError.precondition('cannot open a persistent pod: the page must be served from https: or localhost');
   }

@@ -2,7 +2,7 @@
 
 import type {
   Collection, Comparison, Database, DocumentRef, Lens, List, Query, Schema, Stream, Text, Value,
-  Written,
+  WriteOptions, Written,
 } from '../index.js';
 import type { Data, FieldPath, FieldTypes, ValueAt } from './fields.js';
 
@@ -83,12 +83,13 @@ export interface TypedQuery<F> extends Omit<Query<Data<F>>, Bound | Narrowed>, B
 
 export interface TypedCollection<F> extends TypedQuery<F>, Pick<Collection<Data<F>>, 'changes'> {
   doc(...id: [] | [string]): TypedDocumentRef<F>;
+  add(fields: Written<Data<F>>, options: WriteOptions | undefined): Promise<TypedDocumentRef<F>>;
   add(fields: Written<Data<F>>): Promise<TypedDocumentRef<F>>;
 }
 
 export interface TypedDocumentRef<F>
   extends Omit<DocumentRef<Data<F>>, 'update' | 'text' | 'list'> {
-  update(fields: Written<{ [P in FieldPath<F>]?: ValueAt<F, P> }>): Promise<void>;
+  update(fields: Written<{ [P in FieldPath<F>]?: ValueAt<F, P> }>, options?: WriteOptions): Promise<void>;
   text(field: FieldPath<F>): Promise<Text>;
   list<E = Value>(field: FieldPath<F>): Promise<List<E>>;
 }

@@ -57,9 +57,9 @@ export type WriteRules = Record<string, WriteRule>;
 
 /** The spaces of an identity. `memberName` is the name that other members see. */
 export interface Spaces {
-  /** With an own replica, the identity needs a cloud peer. */
+  /** With an own replica, the identity needs a cloud peer, and a refusal by it rejects the call. */
   create(name: string, options?: { memberName?: string }): Promise<Space>;
-  /** Waits briefly for the documents. For a member, this opens the space and leaves the invite unused. */
+  /** Waits briefly for the documents. For a member, this opens the space and changes neither the invite nor the role. */
   join(link: string, options?: { memberName?: string; name?: string }): Promise<Space>;
   /** Finds a space by name or id. */
   open(space: string): Promise<Space>;
@@ -69,13 +69,18 @@ export interface Spaces {
 }
 
 /** Documents shared with other people. Members are given by name or id. Status and attachments need an own replica. */
-export interface Space extends Pick<Rhizome, 'connect' | 'files' | 'status' | 'watchStatus' | 'uploadAttachment' | 'downloadAttachment'> {
+export interface Space extends Pick<Rhizome, 'connect' | 'files' | 'status' | 'watchStatus' | 'uploadAttachment' | 'downloadAttachment' | 'pendingAttachments'> {
   readonly id: string;
   readonly name: string;
   /** This member's id. */
   readonly member: string;
+  /** Problems to show to the user, from the call that created, joined or opened the space. */
+  readonly warnings: readonly string[];
   info(): Promise<SpaceInfo>;
-  /** Resolves with a link. Anyone who has it can join. */
+  /**
+   * Resolves with a link. Anyone who has it can join. If the host has not confirmed the invite, it
+   * rejects with `deadline-exceeded`, and `error.link` works once this device has synced.
+   */
   invite(options?: InviteOptions): Promise<string>;
   /** Revokes an invite, given its id or link. */
   uninvite(invite: string): Promise<SpaceInfo>;

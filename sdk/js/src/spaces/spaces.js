@@ -9,6 +9,7 @@ import { Database } from '../database.js';
 import { Files } from '../files/files.js';
 import { isolated, unheard } from '../isolated.js';
 import { opaque } from '../opaque.js';
+import { unconfirmed } from '../verdict.js';
 import { inSpace } from './backend.js';
 import { camelCase, requestFields } from './names.js';
 
@@ -88,11 +89,12 @@ export class Space {
   #backend;
 
   /** @param {Backend} identity @param {SpaceInfo} info */
-  constructor(identity, { id, name, member }) {
+  constructor(identity, { id, name, member, warnings }) {
     this.#backend = inSpace(identity, id);
     this.id = id;
     this.name = name;
     this.member = member;
+    this.warnings = warnings;
     this.files = new Files(this.#backend);
   }
 
@@ -108,9 +110,11 @@ export class Space {
 
   /** @param {InviteOptions} [options] */
   async invite(options) {
-    /** @type {{ link: string }} */
-    const { link } = await this.#ask('invite', requestFields('invite', options, ['role', 'uses', 'expiresInS', 'baseUrl']));
-    return link;
+    /** @type {{ link: string, confirmed: boolean }} */
+    const { link, confirmed } = await this.#ask('invite', requestFields('invite', options, ['role', 'uses', 'expiresInS', 'baseUrl']));
+    if (confirmed) return link;
+    // Not enumerable, because errors get logged and the link is a secret.
+    throw Object.defineProperty(unconfirmed('invite', "the space's host has not received it"), 'link', { value: link });
   }
 
   /** @param {string} invite */
@@ -180,6 +184,11 @@ export class Space {
   /** @param {Attachment} attachment @param {TransferOptions} [options] */
   downloadAttachment(attachment, options) {
     return downloadAttachment(this.#backend, attachment, options);
+  }
+
+  /** @returns {Promise<number>} */
+  pendingAttachments() {
+    return this.#backend.ask('attachment.pending', '{}');
   }
 
   /** @template T @param {string} verb @param {object} request @returns {Promise<T>} */
