@@ -38,6 +38,11 @@ impl EarlierData {
         Ok(Self { earlier, rest, attachments, split: String::new() })
     }
 
+    /// The blocks of its uploads.
+    pub fn blocks(&self) -> impl Iterator<Item = &rhizome_block::Cid> {
+        self.attachments.iter().flat_map(|attachment| &attachment.set.cids)
+    }
+
     /// Whether changes are missing among them.
     pub fn is_damaged(&self) -> bool {
         self.earlier.standing().damaged

@@ -1,5 +1,7 @@
 //! JavaScript's side: its files, its clock, its randomness, and the class it holds.
 
+mod storage;
+
 use crate::browser::Environment;
 use crate::device::Device;
 use crate::dispatch::{json_text, parsed};
@@ -194,8 +196,8 @@ pub struct HostIndex(SavedIndex);
 impl HostIndex {
     /// Opens it, if it fits the host's disk, of which the end alone is read.
     pub fn open(host: &Host, chunks: Vec<js_sys::Uint8Array>) -> Option<HostIndex> {
-        Replica::index(chunks.iter().map(js_sys::Uint8Array::to_vec), &HostDisk::new(host))
-            .map(Self)
+        let chunks = chunks.iter().map(js_sys::Uint8Array::to_vec);
+        crate::saved::open(storage::empty_index(host), chunks, &HostDisk::new(host)).map(Self)
     }
 }
 
@@ -225,8 +227,12 @@ fn open(
     founded: &Founded,
     index: Option<HostIndex>,
 ) -> std::result::Result<Replica, JsValue> {
-    let (disk, index) = (Arc::new(HostDisk::new(host)), index.map(|index| index.0));
-    Replica::open(founded, disk, index, &mut || tick(host)).map_err(|error| told(&error))
+    let index = index.map_or_else(|| storage::empty_index(host), |index| index.0);
+    let opened =
+        Replica::open(founded, Arc::new(HostDisk::new(host)), Some(index), &mut || tick(host));
+    opened
+        .and_then(|replica| storage::with_block_store(host, replica))
+        .map_err(|error| told(&error))
 }
 
 #[wasm_bindgen(js_class = Replica)]

@@ -46,10 +46,11 @@ mod writing;
 #[cfg(test)]
 mod tests;
 
+pub use attachments::BlockStore;
 pub use browser::{Browser, Environment};
 pub use device::Device;
 pub use earlier_data::EarlierData;
-pub use index::{IndexSnapshot, SavedIndex};
+pub use index::{IndexSnapshot, PageDisk, SavedIndex};
 pub use joining::{Joined, Joining, Step};
 pub use links::{LinkId, Outgoing};
 pub use replica::{Clock, Founded, Replica, Standing};

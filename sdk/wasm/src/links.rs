@@ -220,7 +220,7 @@ impl Replica {
     ) -> Result<(), ApiError> {
         let (device, opened) = (channel.peer(), channel.open(bytes));
         self.links.stages.insert(link, Stage::Open(channel));
-        self.transfers.downloads.note_packet(bytes.len());
+        self.transfers.note_packet(bytes.len());
         let message = match opened {
             Ok(None) => return Ok(()),
             Ok(Some((SESSION_STREAM | REACH_STREAM, frame))) => Message::from_bytes(&frame).ok(),
@@ -242,7 +242,8 @@ impl Replica {
         match message {
             Some(message) if !self.first_sync.admits(link, &message) => Ok(()),
             Some(message) => {
-                self.transfers.downloads.receive(&message);
+                self.transfers.receive(&message);
+                let Some(message) = self.serve_from_store(device, message) else { return Ok(()) };
                 let may_acknowledge = matches!(message, Message::Hello(_) | Message::Kept { .. });
                 let pending = may_acknowledge.then(|| self.pending_attachments().ok());
                 self.work(clock, Work::Input(Input::PeerSaid(device, message)))?;

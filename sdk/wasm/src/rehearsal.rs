@@ -121,7 +121,7 @@ impl Replica {
     }
 
     fn shown_by(&self, draft: &Draft<'_>) -> Option<Shown> {
-        let (index, genesis) = (SavedIndex::default(), self.genesis.clone());
+        let (index, genesis) = (self.index.empty(), self.genesis.clone());
         let keys = ReplicaKeys::trusted(genesis.root(), self.keys.clone());
         let mut engine = Engine::open(keys, genesis, &index).ok()?;
         opening::fold(&mut engine, &index, draft, draft.outline()).ok()?;

@@ -63,6 +63,7 @@ impl Replica {
         }
         self.engine.prune_with_peers(!self.keeps_history);
         self.links.close_all();
+        self.list_evicted()?;
         self.spaces.invalidate();
         self.watches.look_again(Here { index: &self.index, replica: self.engine.replica() })?;
         let (journal, opened) = (StoreJournal(&self.store), vec![Work::Input(Input::Opened)]);

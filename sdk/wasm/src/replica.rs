@@ -121,7 +121,7 @@ impl Replica {
     /// The index that [`Replica::saved_index`] gave, if it fits what lies on `disk`.
     #[must_use]
     pub fn index(chunks: impl IntoIterator<Item = Vec<u8>>, disk: &dyn Disk) -> Option<SavedIndex> {
-        saved::open(chunks.into_iter(), disk)
+        saved::open(SavedIndex::default(), chunks.into_iter(), disk)
     }
 
     /// Opens what lies on `disk`: reads what was written since `index` was saved, or all of it.
@@ -301,7 +301,7 @@ impl Replica {
     pub fn saved_index(&mut self, rests: bool) -> Option<IndexSnapshot> {
         let end = self.store.end();
         // With an index that lacks changes, the next opening would not find the damage.
-        if self.is_doubtful || !self.saved.is_due(end, rests) || self.lacks_changes() {
+        if self.is_doubtful || !self.saved.is_due(&self.index, end, rests) || self.lacks_changes() {
             return None;
         }
         let packed = saved::pack(&self.index, &*self.disk)?;

@@ -14,6 +14,10 @@ use rhizome_store::{Disk, Mark};
 const GROWTH: (u64, u64) = (256 << 10, 2);
 const GROWTH_RESTING: (u64, u64) = (64 << 10, 64);
 
+/// The same for an index in a file, of which a save writes only the changed pages.
+const GROWTH_PAGED: (u64, u64) = (256 << 10, 8);
+const GROWTH_PAGED_RESTING: (u64, u64) = (64 << 10, u64::MAX);
+
 /// What was saved last.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Saving {
@@ -26,15 +30,20 @@ pub struct Saving {
 impl Saving {
     /// After opening with what was saved; an index that does not fit is empty by now.
     pub fn since(index: &SavedIndex) -> Self {
-        Self { end: mark(index).unwrap_or_default(), lacks_fields: false }
+        Self { end: mark(index).unwrap_or_default(), lacks_fields: index.is_converted }
     }
 
     /// Whether opening would have much to read beside it. While much is written, all that is ever
     /// saved is a small multiple of the index.
-    pub fn is_due(&self, end: Mark, rests: bool) -> bool {
+    pub fn is_due(&self, index: &SavedIndex, end: Mark, rests: bool) -> bool {
         let full = |mark: Mark| u64::from(mark.segment.saturating_sub(1));
         let at = |mark: Mark| full(mark) * SEGMENT_BYTES_MAX + mark.offset;
-        let (least, part) = if rests { GROWTH_RESTING } else { GROWTH };
+        let (least, part) = match (index.is_paged(), rests) {
+            (false, false) => GROWTH,
+            (false, true) => GROWTH_RESTING,
+            (true, false) => GROWTH_PAGED,
+            (true, true) => GROWTH_PAGED_RESTING,
+        };
         let grown = at(end).saturating_sub(at(self.end));
         end.generation != self.end.generation
             || grown >= least.max(at(self.end) / part)
@@ -57,17 +66,21 @@ pub fn pack(index: &SavedIndex, disk: &dyn Disk) -> Option<IndexSnapshot> {
     index.snapshot(header).ok()
 }
 
-/// Opens what [`pack`] made, if it fits the log on the disk, of which it reads the end alone.
-/// Where the log has lost that end, an empty index says so.
-pub fn open(mut chunks: impl Iterator<Item = Vec<u8>>, disk: &dyn Disk) -> Option<SavedIndex> {
+/// Reads what [`pack`] made into `empty`, if it fits the log on the disk, of which it reads the
+/// end alone. Where the log has lost that end, an empty index says so.
+pub fn open(
+    empty: SavedIndex,
+    mut chunks: impl Iterator<Item = Vec<u8>>,
+    disk: &dyn Disk,
+) -> Option<SavedIndex> {
     let first = chunks.next()?;
     let mut packed = first.as_slice();
     take_part(&mut packed).filter(|release| *release == RELEASE || *release == RELEASE_PRUNED)?;
     let made_of = take_part(&mut packed)?;
-    let index = SavedIndex::read(packed, chunks)?;
+    let index = empty.read(packed, chunks)?;
     let end = mark(&index)?;
     if end.offset > 0 && !end.is_reached(disk).ok()? {
-        let mut empty = SavedIndex::default();
+        let mut empty = index.empty();
         empty.knew_more = true;
         return Some(empty);
     }

@@ -1,18 +1,19 @@
-//! Reads an attachment's chunks from the journal, or fetches them into a bounded cache.
+//! Reads an attachment's chunks from this device, or fetches them from peers.
 
-use super::invalid;
+use super::{Transfers, invalid};
 use crate::links::LinkId;
 use crate::replica::Replica;
 use data_encoding::BASE64;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::tree::{CHUNK_BYTES, FANOUT, TreeRef, Walk, node_links};
-use rhizome_block::{BLOCK_BYTES_MAX, Block, Cid, Link};
+use rhizome_block::{BLOCK_BYTES_MAX, Block, Cid, Codec, Link};
 use rhizome_replica::Message;
 use rhizome_request::api_error;
 use rhizome_schema::BlobRef;
 use rhizome_seal::open_block;
 use serde_json::{Value as Json, json};
 
+/// The blocks in memory, from which synchronous code reads.
 const CACHE_BYTES_MAX: usize = 16 << 20;
 
 /// Requested blocks that are remembered; the oldest is forgotten first.
@@ -22,7 +23,7 @@ const WANTED_MAX: usize = 4096;
 const BULK_BYTES_MIN: usize = 16 << 10;
 
 #[derive(Default)]
-pub(crate) struct Downloads {
+pub(super) struct Downloads {
     wanted: Vec<Cid>,
     /// Encrypted blocks, oldest first.
     cache: Vec<Block>,
@@ -31,25 +32,39 @@ pub(crate) struct Downloads {
 }
 
 impl Downloads {
+    /// Keeps an intact block in memory, and evicts the oldest ones.
+    pub(super) fn remember(&mut self, block: Block) {
+        self.cache.retain(|other| other.cid != block.cid);
+        self.cache.push(block);
+        self.activity += 1;
+        let mut bytes: usize = self.cache.iter().map(|block| block.bytes.len()).sum();
+        while bytes > CACHE_BYTES_MAX {
+            bytes -= self.cache.remove(0).bytes.len();
+        }
+    }
+}
+
+impl Transfers {
     pub(crate) fn note_packet(&mut self, bytes: usize) {
-        self.activity += u64::from(bytes >= BULK_BYTES_MIN);
+        self.downloads.activity += u64::from(bytes >= BULK_BYTES_MIN);
     }
 
     /// Caches the requested blocks in a peer's message.
     pub(crate) fn receive(&mut self, message: &Message) {
-        let Message::Blocks { blocks } = message else { return };
+        let (Message::Blocks { blocks }, downloads) = (message, &mut self.downloads) else {
+            return;
+        };
         for (cid, bytes) in blocks {
-            let Some(at) = self.wanted.iter().position(|wanted| wanted == cid) else { continue };
+            let Some(at) = downloads.wanted.iter().position(|it| it == cid) else { continue };
             let block = Block { cid: *cid, bytes: bytes.to_vec() };
-            if block.holds() {
-                self.wanted.remove(at);
-                self.cache.push(block);
-                self.activity += 1;
+            if !block.holds() {
+                continue;
             }
-        }
-        let mut bytes: usize = self.cache.iter().map(|block| block.bytes.len()).sum();
-        while bytes > CACHE_BYTES_MAX {
-            bytes -= self.cache.remove(0).bytes.len();
+            downloads.wanted.remove(at);
+            if let Some(store) = self.store.as_mut().filter(|_| cid.codec() == Codec::Raw) {
+                store.put(&block, false);
+            }
+            downloads.remember(block);
         }
     }
 }
@@ -85,10 +100,10 @@ impl Replica {
         }
     }
 
-    /// An encrypted block from the cache or the journal.
+    /// An encrypted block from memory or the journal. See also [`crate::Browser::local_block`].
     pub(crate) fn available_block(&self, cid: &Cid) -> Result<Option<Vec<u8>>, ApiError> {
         let cached = self.transfers.downloads.cache.iter().find(|block| block.cid == *cid);
-        Ok(cached.map(|block| block.bytes.clone()).or(self.stored_block(cid)?))
+        cached.map_or_else(|| self.stored_block(cid), |block| Ok(Some(block.bytes.clone())))
     }
 
     /// Asks the peers for the blocks that are not available. Returns whether any may still arrive.
@@ -115,6 +130,9 @@ impl Replica {
     }
 
     fn request_block(&mut self, cid: Cid, resend: bool) -> Json {
+        if self.transfers.load(cid) {
+            return json!({ "peers": 1_u8, "activity": self.transfers.downloads.activity });
+        }
         let (replica, mut peers) = (self.engine.replica(), self.links.peers());
         // A member without a hello cannot be asked yet, but may have the block.
         let expected = peers.iter().filter(|peer| replica.control().state().is_live(peer)).count();

@@ -6,7 +6,7 @@ use data_encoding::BASE64;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::tree::Builder;
 use rhizome_block::{Block, Cid};
-use rhizome_replica::{Input, PinSet};
+use rhizome_replica::PinSet;
 use rhizome_schema::BlobRef;
 use rhizome_seal::seal_block_uncompressed;
 use serde_json::Value as Json;
@@ -50,7 +50,7 @@ impl Replica {
         };
         upload.builder.push(&chunk, &mut seal);
         if request["last"] != true {
-            self.submit(clock, |ticket| Input::Keep(ticket, blocks))?;
+            self.keep_blocks(clock, blocks)?;
             upload.offset += chunk.len() as u64;
             self.transfers.uploads.push(upload);
             return Ok(Json::Null);
@@ -64,7 +64,7 @@ impl Replica {
             media_type: text("type")?.to_owned(),
             name: text("name").ok().map(str::to_owned),
         };
-        self.submit(clock, |ticket| Input::Pin(ticket, PinSet::attachment(upload.blocks, blocks)))?;
+        self.pin_set(clock, PinSet::attachment(upload.blocks, blocks))?;
         Ok(rhizome_request::value_json(&reference.to_value()))
     }
 

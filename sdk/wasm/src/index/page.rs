@@ -2,8 +2,10 @@
 //!
 //! What was saved is compressed, and stays so until somebody asks for one of its rows. A page of
 //! small rows then stays decompressed, because decompressing it costs far more than using one row.
-//! A page of large rows stays only while it is in the [`Cache`].
+//! A page of large rows, and any page of an index with a file, stays only while it is in the
+//! [`Cache`].
 
+use super::body::Body;
 use super::cache::Cache;
 use super::rows::Rows;
 use rhizome_log::{IndexError, Visit};
@@ -22,41 +24,52 @@ const LARGE_ROW_BYTES: usize = 512;
 /// A page is rewritten once this many large rows have changed, without waiting for a save.
 const LARGE_CHANGES_MAX: usize = 128;
 
+/// The memory that a pending change takes besides its key and its value.
+const CHANGE_BYTES: usize = 64;
+
 /// The rows from a key on, up to where the next page begins.
 #[derive(Debug)]
 pub struct Page {
     /// The lowest key of its range.
     pub start: Vec<u8>,
-    /// Its saved rows as an LZ4 block, behind their length.
-    pub compressed: Arc<[u8]>,
+    /// Its saved rows.
+    pub body: Body,
     resident: OnceLock<Arc<Rows>>,
     cached: Mutex<Weak<Rows>>,
     /// New values of keys; none: it was removed.
     changes: BTreeMap<Vec<u8>, Option<Vec<u8>>>,
     large_changes: usize,
+    changed_bytes: usize,
 }
 
 impl Page {
     /// One as it was saved.
-    pub fn read(start: &[u8], compressed: &[u8]) -> Self {
+    pub fn read(start: &[u8], body: Body) -> Self {
         Self {
             start: start.to_vec(),
-            compressed: compressed.into(),
+            body,
             resident: OnceLock::new(),
             cached: Mutex::default(),
             changes: BTreeMap::new(),
             large_changes: 0,
+            changed_bytes: 0,
         }
     }
 
     /// One of these rows.
-    pub fn of(start: &[u8], mut rows: Rows) -> Self {
-        let mut page = Self::read(start, &lz4_flex::compress_prepend_size(rows.bytes()));
-        if rows.mean_bytes() < LARGE_ROW_BYTES {
+    pub fn of(cache: &Cache, start: &[u8], mut rows: Rows) -> Self {
+        let compressed = lz4_flex::compress_prepend_size(rows.bytes());
+        let mut page = Self::read(start, Body::new(&compressed, cache.file()));
+        if stays_decompressed(cache, &rows) {
             rows.shrink_to_fit();
             page.resident = OnceLock::from(Arc::new(rows));
         }
         page
+    }
+
+    /// The memory that its pending changes take.
+    pub const fn changed_bytes(&self) -> usize {
+        self.changed_bytes
     }
 
     /// Whether its saved rows are decompressed.
@@ -84,9 +97,9 @@ impl Page {
             return Ok(rows);
         }
         let malformed = || IndexError { what: "a saved index page is malformed".to_owned() };
-        let bytes = lz4_flex::decompress_size_prepended(&self.compressed).ok();
+        let bytes = lz4_flex::decompress_size_prepended(&self.body.bytes()?).ok();
         let rows = Arc::new(bytes.and_then(Rows::read).ok_or_else(malformed)?);
-        if rows.mean_bytes() < LARGE_ROW_BYTES {
+        if stays_decompressed(cache, &rows) {
             self.resident.get_or_init(|| Arc::clone(&rows));
         } else {
             *cached = Arc::downgrade(&rows);
@@ -111,7 +124,11 @@ impl Page {
         self.large_changes += large(&value);
         // There is nothing to remember of a key that was never saved.
         let is_void = value.is_none() && self.saved(cache).is_ok_and(|it| it.get(&key).is_none());
+        let fixed = CHANGE_BYTES + key.len();
+        let bytes = |value: &Option<Vec<u8>>| fixed + value.as_ref().map_or(0, Vec::len);
+        self.changed_bytes += if is_void { 0 } else { bytes(&value) };
         let old = if is_void { self.changes.remove(&key) } else { self.changes.insert(key, value) };
+        self.changed_bytes -= old.as_ref().map_or(0, bytes);
         self.large_changes -= large(&old.flatten());
     }
 
@@ -169,14 +186,18 @@ impl Page {
         let _ = self.scan(cache, all, false, &mut |key, value| {
             if rows.bytes().len() >= share {
                 let start = std::mem::replace(&mut start, key.to_vec());
-                pages.push(Self::of(&start, std::mem::take(&mut rows)));
+                pages.push(Self::of(cache, &start, std::mem::take(&mut rows)));
             }
             rows.push(key, value);
             ControlFlow::Continue(())
         })?;
         if bytes > 0 {
-            pages.push(Self::of(&start, rows));
+            pages.push(Self::of(cache, &start, rows));
         }
         Ok(pages)
     }
+}
+
+fn stays_decompressed(cache: &Cache, rows: &Rows) -> bool {
+    cache.file().is_none() && rows.mean_bytes() < LARGE_ROW_BYTES
 }

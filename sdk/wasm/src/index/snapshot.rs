@@ -1,8 +1,8 @@
 //! The index at one moment, serialized in chunks so that saving never copies all of it.
 
+use super::body::Body;
 use super::page::Page;
 use super::rows::put_part;
-use std::sync::Arc;
 
 /// A chunk ends with the page that reaches this size.
 pub const CHUNK_BYTES: usize = 1 << 20;
@@ -12,13 +12,13 @@ pub const CHUNK_BYTES: usize = 1 << 20;
 pub struct IndexSnapshot {
     header: Vec<u8>,
     /// Each page's first key, and the compressed rows that it shares with the index.
-    pages: std::vec::IntoIter<(Vec<u8>, Arc<[u8]>)>,
+    pages: std::vec::IntoIter<(Vec<u8>, Body)>,
 }
 
 impl IndexSnapshot {
     /// `pages` must have no pending changes.
     pub(super) fn new(header: Vec<u8>, pages: &[Page]) -> Self {
-        let shared = pages.iter().map(|page| (page.start.clone(), Arc::clone(&page.compressed)));
+        let shared = pages.iter().map(|page| (page.start.clone(), page.body.clone()));
         Self { header, pages: shared.collect::<Vec<_>>().into_iter() }
     }
 }
@@ -32,7 +32,7 @@ impl Iterator for IndexSnapshot {
             && let Some((start, rows)) = self.pages.next()
         {
             put_part(&mut chunk, &start);
-            put_part(&mut chunk, &rows);
+            rows.put(&mut chunk);
         }
         (!chunk.is_empty()).then_some(chunk)
     }

@@ -29,7 +29,7 @@ fn of_pages(pages: u8) -> SavedIndex {
     let index = SavedIndex::default();
     let changes = (0..pages).map(|n| (vec![n], Some(vec![n; PAGE_BYTES]))).collect();
     index.write(WriteBatch { changes }).unwrap();
-    SavedIndex::read(&[], saved(&index)).unwrap()
+    SavedIndex::default().read(&[], saved(&index)).unwrap()
 }
 
 #[test]
@@ -51,7 +51,7 @@ fn it_answers_as_a_map_does_whatever_was_saved_and_changed() {
         map.write(batch.clone()).unwrap();
         index.write(batch).unwrap();
         match next(4) {
-            0 => index = SavedIndex::read(&[], saved(&index)).unwrap(),
+            0 => index = SavedIndex::default().read(&[], saved(&index)).unwrap(),
             1 => drop(saved(&index)),
             _ => {}
         }
@@ -102,12 +102,12 @@ fn pages_that_are_not_whole_or_out_of_order_are_no_index() {
         bytes
     };
     let whole = of(&[b"", b"a"]);
-    let reads = |end: &usize| SavedIndex::read(&whole[..*end], []).is_some();
+    let reads = |end: &usize| SavedIndex::default().read(&whole[..*end], []).is_some();
     assert_eq!((0..=whole.len()).filter(reads).collect::<Vec<_>>(), [12, 25]);
-    assert!(SavedIndex::read(&of(&[b"a"]), []).is_none());
-    assert!(SavedIndex::read(&of(&[b"", b"b", b"a"]), []).is_none());
+    assert!(SavedIndex::default().read(&of(&[b"a"]), []).is_none());
+    assert!(SavedIndex::default().read(&of(&[b"", b"b", b"a"]), []).is_none());
     // What a page holds shows when it is needed.
-    SavedIndex::read(&whole, []).unwrap().get(b"a").unwrap_err();
+    SavedIndex::default().read(&whole, []).unwrap().get(b"a").unwrap_err();
 }
 
 #[test]
@@ -136,7 +136,9 @@ fn a_snapshot_has_small_chunks_and_ignores_later_writes() {
     let chunks: Vec<Vec<u8>> = snapshot.collect();
     assert_eq!(chunks.len(), 3);
     assert!(chunks.iter().all(|chunk| chunk.len() < CHUNK_BYTES + 2 * PAGE_BYTES));
-    for read in [SavedIndex::read(&chunks.concat(), []), SavedIndex::read(&[], chunks)] {
+    for read in
+        [SavedIndex::default().read(&chunks.concat(), []), SavedIndex::default().read(&[], chunks)]
+    {
         let read = read.unwrap();
         assert!((0..100).all(|n| read.get(&[n]).unwrap().as_ref() == Some(&value)));
     }

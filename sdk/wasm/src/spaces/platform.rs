@@ -15,7 +15,7 @@ use rhizome_handlers::{BoxFuture, Pending, Platform, quarantine};
 use rhizome_identity::{
     ControlLog, DeviceId, DeviceKeys, Genesis, IdentityId, KeyFile, SigningKeys,
 };
-use rhizome_replica::{Input, PinSet};
+use rhizome_replica::PinSet;
 use rhizome_space::keyring::{self, Entry};
 use rhizome_space::proposal::InboxRequest;
 use rhizome_space::{Person, Response, binding};
@@ -264,17 +264,15 @@ impl SpacePlatform for BrowserSpaces {
     }
 
     fn block<'a>(&'a self, replica: &'a dyn Platform, cid: Cid) -> Pending<'a, Option<Vec<u8>>> {
-        now(as_browser(replica).with(|replica, _| replica.available_block(&cid)).flatten())
+        Box::pin(as_browser(replica).local_block(cid))
     }
 
     fn keep<'a>(&'a self, replica: &'a dyn Platform, blocks: Vec<Block>) -> Pending<'a, ()> {
-        let keep = |ticket| Input::Keep(ticket, blocks);
-        now(as_browser(replica).with(|replica, clock| replica.submit(clock, keep)).flatten())
+        now(as_browser(replica).with(|replica, clock| replica.keep_blocks(clock, blocks)).flatten())
     }
 
     fn pin<'a>(&'a self, replica: &'a dyn Platform, set: PinSet) -> Pending<'a, ()> {
-        let pin = |ticket| Input::Pin(ticket, set);
-        now(as_browser(replica).with(|replica, clock| replica.submit(clock, pin)).flatten())
+        now(as_browser(replica).with(|replica, clock| replica.pin_set(clock, set)).flatten())
     }
 
     fn connect<'a>(

@@ -45,7 +45,8 @@ impl Spaces<'_> {
             for from in sources {
                 if from.id() != to.id()
                     && !stored.contains(&blob.link)
-                    && matches!(self.platform().block(&**from, blob.link).await, Ok(Some(_)))
+                    && (matches!(self.platform().block(&**from, blob.link).await, Ok(Some(_)))
+                        || !from.stored_attachments(&[blob.link])?.is_empty())
                 {
                     self.copy_attachment(blob, &**from, to).await?;
                     stored.insert(blob.link);
