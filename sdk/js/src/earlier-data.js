@@ -4,7 +4,7 @@
 // over to it once everything is there, what others wrote and what it had: until then no app finds a
 // pod without its documents, and writes the first ones anew.
 
-import { RhizomeError } from './error.js';
+import { RhizomeError, told } from './error.js';
 import { become } from './linking.js';
 import { Owner } from './ownership.js';
 import { Pod } from './pod.js';
@@ -86,12 +86,27 @@ export function outOfReach() {
   return new RhizomeError({ code: 'unavailable', id: 'RZ-0003', message, hint });
 }
 
-async function joinHere(disk, invitation) {
+/** Makes an empty disk a device. Resolves with its pod, or with nothing if `handOver` gave a worker. */
+export async function joinHere(disk, invitation, handOver) {
   await become(disk, invitation);
   const pod = await Pod.open(disk);
   // An app that finds no documents may write the first ones over those of others.
-  await untilCurrent(pod);
-  return pod;
+  const outcome = await untilCurrent(pod, JOINING, handOver?.(disk));
+  if (!outcome.download) return pod;
+  await pod.close();
+  await outcome.download(disk.name);
+  return undefined;
+}
+
+/**
+ * Waits for the documents of a newly linked disk, closes it, and resolves with whether they are there.
+ * `handOver(disk)` may resolve with a worker, which then does the rest.
+ */
+export async function download(disk, handOver) {
+  const pod = await Pod.open(disk);
+  const outcome = await untilCurrent(pod, JOINING, handOver?.(disk));
+  await pod.close();
+  return outcome.download ? outcome.download(disk.name) : outcome;
 }
 
 /** Becomes a device beside what a disk has, and goes over to it if that can be. */
@@ -104,10 +119,8 @@ async function joinBeside(disk, invitation) {
  * it takes a moment to go over, which whoever opens the pod next does. Of its disk this needs `next` and `keepNote`.
  * `owner` resolves with the pod's current `Owner`.
  */
-export async function prepare(disk, invitation, owner) {
-  const pod = await openCurrent(await becomeBeside(disk, invitation, owner), JOINING);
-  if (!pod) throw outOfReach();
-  await pod.close();
+export async function prepare(disk, invitation, owner, handOver) {
+  if (!(await download(await becomeBeside(disk, invitation, owner), handOver))) throw outOfReach();
 }
 
 /** Becomes a device on the first free disk behind this one, which notes it. */
@@ -156,6 +169,7 @@ async function goOver(disk, next, patience) {
     next.takeAnswers(disk);
     await next.kept();
     await disk.keepNote('joined', 'yes');
+    await disk.blocks?.clear().catch(() => {});
   } catch (error) {
     const { removed } = JSON.parse(await pod.standing());
     // Then nothing of it counts there, and it is as before.
@@ -186,8 +200,14 @@ async function bringAlong(disk, pod) {
   const data = EarlierData.of(disk, genesis, keys, saved && Index.open(disk, saved));
   if (data.isDamaged()) console.error(DAMAGED);
   try {
-    // Everybody waits for this. To tell the others of many documents takes as long again, and is for later.
-    while (await pod.bringAlong(data)) pod.setOnline(false);
+    const write = async () => {
+      // Everybody waits for this. To tell the others of many documents takes as long again, and is for later.
+      while (await pod.bringAlong(data)) pod.setOnline(false);
+    };
+    const blocks = data.blocks().filter((cid) => disk.blocks?.has(cid));
+    if (blocks.length === 0) await write();
+    else if (pod.disk.blocks) await pod.disk.blocks.copy(disk.blocks, blocks, () => pod.disk.flush(), write);
+    else throw told(new DOMException('cannot copy the attachments', 'QuotaExceededError'));
     const split = data.splitDocuments();
     if (split) console.warn(SPLIT + split);
     await pod.write('keyring.rewrap', { keyFile: toHex(keys) });
@@ -199,11 +219,14 @@ async function bringAlong(disk, pod) {
 
 /**
  * Waits until a device has all that the others confirmed; `false`: not in time. Where its disk does
- * not keep that, the pod is closed and this fails.
+ * not keep that, the pod is closed and this fails. Resolves with `worker`, if that comes first.
  */
-export function untilCurrent(pod, { awayMs, cutMs, quietMs, mostMs } = JOINING) {
+export function untilCurrent(pod, { awayMs, cutMs, quietMs, mostMs } = JOINING, worker = undefined) {
   return new Promise((resolve) => {
+    let isOver = false;
+    worker?.then((started) => started && (isOver ? started.terminate() : end(started)));
     const end = (outcome) => {
+      isOver = true;
       stop();
       [away, quiet, late].forEach(clearTimeout);
       pod.refused = pod.downloaded = () => {};

@@ -126,10 +126,12 @@ export class Rhizome {
    * hears that a browser has lost the pod.
    */
   watchStatus(listener: (status: Status) => void, fail?: (error: RhizomeError) => void): () => void;
-  /** Stores a file of up to 100 MB on this device, and resolves with a reference to put in a document. */
-  uploadAttachment(data: Blob | ArrayBuffer | ArrayBufferView, options?: UploadOptions): Promise<Attachment>;
+  /** Stores a file of up to 1 GiB on this device, and resolves with a reference to put in a document. */
+  uploadAttachment(data: Blob | ArrayBuffer | ArrayBufferView | ReadableStream<Uint8Array>, options?: UploadOptions): Promise<Attachment>;
   /** Reads a file from this device or a connected one. Rejects with `unavailable` if none has it. */
   downloadAttachment(attachment: Attachment, options?: TransferOptions): Promise<Blob>;
+  /** An attachment's contents, or a range of them, fetched as they are read. */
+  streamAttachment(attachment: Attachment, options?: StreamOptions): ReadableStream<Uint8Array>;
   /** The number of uploads, private or in a space, that no other device has acknowledged yet. */
   pendingAttachments(): Promise<number>;
   /**
@@ -164,7 +166,14 @@ export interface TransferOptions {
   onProgress?: (bytes: number, total: number) => unknown;
 }
 
-/** Both default to the properties of the `File` or `Blob`. */
+export interface StreamOptions extends TransferOptions {
+  /** The offset of the first byte. */
+  start?: number;
+  /** The offset after the last byte. */
+  end?: number;
+}
+
+/** For a stream, the total of `onProgress` is what has been read so far. `name` and `type` default to those of a `File` or `Blob`. */
 export interface UploadOptions extends TransferOptions {
   name?: string;
   type?: string;

@@ -115,8 +115,19 @@ export class Pod {
       pod.#disk = disk;
       const saved = await disk.savedIndex();
       const index = saved && Index.open(disk, saved);
+      disk.indexFile?.takeCorruption();
       saved?.forEach(release);
-      pod.#replica = Replica.open(disk, founded.genesis, founded.keys, index);
+      try {
+        pod.#replica = Replica.open(disk, founded.genesis, founded.keys, index);
+      } catch (error) {
+        if (!disk.indexFile?.takeCorruption()) throw error;
+        pod.#replica = Replica.open(disk, founded.genesis, founded.keys);
+      }
+      disk.blocks?.attach({
+        needed: () => pod.#replica.neededBlocks(),
+        evicted: () => pod.#take((replica) => replica.listEvicted()),
+        loaded: (cid, bytes) => pod.#take((replica) => replica.blockLoaded(cid, bytes)),
+      });
       disk.lost = (error) => pod.#readAgain(error);
       disk.wake = () => pod.#wake();
       await disk.kept();
@@ -447,6 +458,7 @@ export class Pod {
     // Whatever is not kept is told again.
     this.#learn().catch(() => {});
     this.#tellStandings();
+    this.#disk.blocks?.trimSoon();
     this.#notify('onMembership', this.#replica.membershipRevision());
     this.#notify('onPresence', this.#replica.presenceRevision());
   }
@@ -538,7 +550,9 @@ export class Pod {
     const save = async () => {
       if (!this.#disk.savesIndex || !this.#replica.snapshotIndex(rests)) return;
       // Once the replica is closed, the next chunk throws, and the previous index stays.
-      if (await this.#disk.settled()) await this.#disk.saveIndex(() => this.#replica.indexChunk());
+      if (!(await this.#disk.settled())) return;
+      await this.#disk.saveIndex(() => this.#replica.indexChunk());
+      this.#replica.indexSaved();
     };
     return (this.#saving = this.#saving.then(save).catch(() => {}));
   }

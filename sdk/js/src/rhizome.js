@@ -2,7 +2,7 @@
 
 import { accountOf, loadAccount } from './account/lazy.js';
 import { nameOf } from './arguments.js';
-import { downloadAttachment, uploadAttachment } from './attachments.js';
+import { downloadAttachment, streamAttachment, uploadAttachment } from './attachments.js';
 import { Database } from './database.js';
 import { during } from './during.js';
 import { erase } from './erase.js';
@@ -94,6 +94,11 @@ export class Rhizome extends OpenPod {
   /** Resolves with an attachment's contents, from this device or a connected one. */
   downloadAttachment(attachment, options) {
     return downloadAttachment(this, attachment, options);
+  }
+
+  /** An attachment's contents, or a range of them, fetched as they are read. */
+  streamAttachment(attachment, options) {
+    return streamAttachment(this, attachment, options);
   }
 
   /** The number of uploads, private or in a space, that no other device has acknowledged yet. */

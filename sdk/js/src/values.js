@@ -210,6 +210,7 @@ const STRETCH = 0x8000;
 
 /** Bytes as text. */
 export function base64(bytes) {
+  if (bytes.toBase64) return bytes.toBase64();
   let text = '';
   for (let at = 0; at < bytes.length; at += STRETCH) {
     text += String.fromCharCode(...bytes.subarray(at, at + STRETCH));

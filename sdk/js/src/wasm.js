@@ -1,9 +1,10 @@
 // Loads the replica once. Nothing happens at import.
 
 import { RhizomeError } from './error.js';
-import { platform, preloaded } from './platform.js';
+import { isNode, platform, preloaded } from './platform.js';
 
 let loading;
+let compiled;
 
 /**
  * Loads the replica before it is needed, or from somewhere else: an address, a response, or bytes.
@@ -33,6 +34,23 @@ function wayOut(message) {
 async function load(source) {
   if (!globalThis.TextEncoder || !globalThis.TextDecoder) throw new Error('TextEncoder or TextDecoder is not defined');
   const wasm = preloaded.bindings ?? (await import('../wasm/rhizome_wasm.js'));
-  await wasm.default({ module_or_path: source ?? (await (await platform()).replicaSource()) });
+  const found = await (source ?? (await platform()).replicaSource());
+  if (!isNode) compiled = await compile(found);
+  await wasm.default({ module_or_path: compiled ?? found });
   return wasm;
+}
+
+/** The compiled replica, which a page shares with its worker. */
+export async function compiledReplica() {
+  await loadReplica();
+  return compiled;
+}
+
+async function compile(source) {
+  if (source instanceof WebAssembly.Module) return source;
+  if (source instanceof ArrayBuffer || ArrayBuffer.isView(source)) return WebAssembly.compile(source);
+  if (!(source instanceof Response)) source = await fetch(source);
+  if (!source.ok) throw new Error(`${source.url} responded with ${source.status}`);
+  const isStreamable = source.headers.get('content-type') === 'application/wasm' && WebAssembly.compileStreaming;
+  return isStreamable ? WebAssembly.compileStreaming(source) : WebAssembly.compile(await source.arrayBuffer());
 }

@@ -39,6 +39,25 @@ test('files at the chunk boundaries read back, and bad input is refused', async 
   assert.deepEqual(progress, [[CHUNK, CHUNK + 1]]);
 });
 
+test('a stream uploads like its bytes, and any range streams back', async (t) => {
+  const rhizome = await Rhizome.open();
+  t.after(() => rhizome.close());
+  for (const bytes of [0, CHUNK, 2 * CHUNK + 5].map(content)) {
+    const pieces = Array.from({ length: Math.ceil(bytes.length / 70_001) }, (_, n) => bytes.subarray(n * 70_001, (n + 1) * 70_001));
+    assert.deepEqual(await rhizome.uploadAttachment(ReadableStream.from(pieces)), await rhizome.uploadAttachment(bytes));
+  }
+  const bytes = content(2 * CHUNK + 5);
+  const file = await rhizome.uploadAttachment(bytes);
+  const read = (options) => new Response(rhizome.streamAttachment(file, options)).arrayBuffer();
+  for (const [start, end] of [[], [0, 0], [3, 3], [1, CHUNK], [CHUNK - 1, CHUNK + 1], [2 * CHUNK, 3 * CHUNK], [bytes.length]]) {
+    assert.equal(sha256(await read({ start, end })), sha256(bytes.subarray(start, end)), `${start} to ${end}`);
+  }
+  for (const range of [{ start: -1 }, { start: 0.5 }, { start: 5, end: 4 }, { start: bytes.length + 1 }]) {
+    await assert.rejects(rhizome.streamAttachment(file, range).getReader().read(), { code: 'invalid-argument' });
+  }
+  await assert.rejects(rhizome.uploadAttachment(ReadableStream.from(['text'])), { code: 'invalid-argument' });
+});
+
 test('an upload from before linking reaches the pod, and the pod’s file downloads on demand', { skip }, async (t) => {
   const [pod, folder] = [await NativePod.start(t), mkdtempSync(join(tmpdir(), 'rhizome-'))];
   const [store, ours, theirs] = [join(folder, 'replica'), content(CHUNK + 7), content(CHUNK + 9)];
@@ -57,8 +76,13 @@ test('an upload from before linking reaches the pod, and the pod’s file downlo
   rhizome = await pod.link((options) => Rhizome.join(store, options));
   assert.equal(await hashOf(rhizome, await fileOf('files/theirs')), sha256(theirs));
   assert.equal((await rhizome.downloadAttachment(await fileOf('files/theirs'))).type, 'image/png');
-  const copy = rhizome.connect(APP).doc('files/copy').set({ file: await fileOf('files/theirs') });
-  await assert.rejects(copy, /not stored here/);
+  const [db, file] = [rhizome.connect(APP), await fileOf('files/theirs')];
+  await db.doc('files/copy').set({ file });
+  await db.batch().set(db.doc('files/moved'), { file }).delete(db.doc('files/copy')).commit();
+  assert.equal(await hashOf(rhizome, await fileOf('files/moved')), sha256(theirs));
+  const stranger = await Rhizome.open();
+  await assert.rejects(db.doc('files/foreign').set({ file: await stranger.uploadAttachment(content(5)) }), /not stored here/);
+  await stranger.close();
   await until('the pod has the upload', async () => (await rhizome.status()).settled && !(await rhizome.pendingAttachments()));
   await rhizome.close();
   for await (const { error } of pod.lines('file.save', { app: APP, path: 'files/ours', to: folder })) assert.ifError(error);

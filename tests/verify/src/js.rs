@@ -158,7 +158,8 @@ fn build_package(root: &Path, options: Options) -> Outcome {
     let program = Path::new(&target(root)).join("debug").join(BINDINGS);
     let replica = web::replica(root);
     let bind = Step::program(program).with(&[&replica.to_string_lossy(), REPLICA]);
-    all(&[build, bind], root, options.long)
+    let worker = Step::program("node").with(&["sdk/js/scripts/bundle-worker.js"]);
+    all(&[build, bind, worker], root, options.long)
 }
 
 #[cfg(test)]

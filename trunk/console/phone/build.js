@@ -14,9 +14,10 @@ import { bundle } from '../bundle.js';
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 
 const WASM = '../../../sdk/js/wasm/rhizome_wasm_bg.wasm';
-const COPIED = ['index.html', 'manifest.json', 'icon.png', '../app/logo.svg', WASM];
+const STORAGE_WORKER = '../../../sdk/js/wasm/rhizome_worker.js';
+const COPIED = ['index.html', 'manifest.json', 'icon.png', '../app/logo.svg', WASM, STORAGE_WORKER];
 
-if (!existsSync(here(WASM))) {
+if (![WASM, STORAGE_WORKER].every((path) => existsSync(here(path)))) {
   console.error('cannot build the phone app: the WebAssembly replica is missing; run `cargo verify size` first');
   process.exit(1);
 }

@@ -2,8 +2,7 @@
 
 import { row } from '../app/ui/blocks.js';
 import { button } from '../app/ui/controls.js';
-
-/** @typedef {{ createScriptURL(url: string): string }} Policy */
+import { scriptUrl } from './scripts.js';
 
 /** @type {(Event & { prompt?(): Promise<unknown> }) | undefined} */
 let installOffer;
@@ -17,13 +16,8 @@ export const mustInstallFirst = () => isIos && !isInstalled();
 
 /** Caches the app for offline starts. A new version takes over once all its tabs are closed. */
 export async function cacheApp() {
-  const { trustedTypes } = /** @type {{ trustedTypes?: { createPolicy(name: string, rules: Policy): Policy } }} */ (
-    globalThis
-  );
-  const rules = { createScriptURL: () => 'worker.js' };
-  const script = (trustedTypes?.createPolicy('worker', rules) ?? rules).createScriptURL('');
   try {
-    await navigator.serviceWorker.register(script);
+    await navigator.serviceWorker.register(scriptUrl('worker.js'));
   } catch (error) {
     console.warn('Rhizome: cannot cache the app for offline use', error);
   }

@@ -9,10 +9,12 @@ import { OpenPod } from '../../../sdk/js/src/open-pod.js';
 import { erase, openSeat } from '../../../sdk/js/src/platform/browser.js';
 import { TAGS, decode, encode } from '../../../sdk/js/src/values.js';
 import { init } from '../../../sdk/js/src/wasm.js';
+import { setWorkerUrl } from '../../../sdk/js/src/worker/remote.js';
 import { PodError } from '../app/model/error.js';
 import { parseExact } from '../app/model/values.js';
 import { eraseDrafts } from '../app/notes/editing/drafts.ts';
 import { rethrowPlain } from './account/errors.ts';
+import { scriptUrl } from './scripts.js';
 
 export { requestPersistentStorage } from '../../../sdk/js/src/platform/persistence.js';
 
@@ -26,6 +28,8 @@ const IDENTITY_NAME = 'rhizome-identity-name';
 
 /** The key of the link with which an interrupted sign-up can be repeated. */
 const SIGNUP_LINK = 'rhizome-signup-link';
+
+setWorkerUrl(() => scriptUrl('rhizome_worker.js'));
 
 const loadModule = () => init(new URL('rhizome_wasm_bg.wasm', document.baseURI));
 

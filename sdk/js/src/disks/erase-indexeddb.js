@@ -2,7 +2,8 @@
 
 import { RhizomeError } from '../error.js';
 import { devServer } from '../neighbours.js';
-import { NEXT, SPACE, deleteDatabase } from './indexeddb.js';
+import { deleteDatabase } from './indexeddb.js';
+import { databasesOf } from './large.js';
 
 /** The leading tab releases its lock once it has closed the pod. */
 const LOCK_TIMEOUT_MS = 10_000;
@@ -49,11 +50,9 @@ export async function eraseDatabases(pod, close, force = true) {
     channel.postMessage({ kind: SIGNED_OUT });
     try {
       await navigator.locks.request(first, { signal }, async () => {
-        const names = (await indexedDB.databases()).map(({ name }) => name ?? '');
+        const own = (await databasesOf(first)).map(({ name }) => name);
         // That tab may have written after the checks, and closed again.
         if (hasNewLeader && !force) throw inUse();
-        // Each identity that the pod joined, and each space, has its own database.
-        const own = names.filter((name) => name === first || [NEXT, SPACE].some((kind) => name.startsWith(first + kind)));
         for (const name of own.sort().reverse()) await deleteDatabase(name);
       });
     } catch (error) {

@@ -13,6 +13,12 @@ export class Host {
   /** Called from inside the replica when it has futures to poll, or messages and events to deliver. */
   wake = () => {};
 
+  /** @type {import('./blocks.js').BlockStore | undefined} Without one, uploads go into the journal. */
+  blocks;
+
+  /** @type {import('./index-file.js').IndexFile | undefined} Without one, the index is in memory. */
+  indexFile;
+
   /** Resolves once what was written since this was asked last is durable; mostly it is at once. */
   async kept() {}
 

@@ -5,18 +5,35 @@
 //              index; `writer`, who opened the files last and alone may write them; `begun`, once
 //              they had bytes
 //   names      number of each file, by name
-//   parts      bytes of the files, by number and offset
+//   parts      bytes of the files, by number and offset; a Blob if a worker wrote the whole file
 //   answers    answers to other tabs that may not have arrived, by what was asked; sealed as the keys are
+//
+// `blocks.js` has two more stores. In a worker, closed files and the index stay on disk.
 
 import { RhizomeError } from '../error.js';
+import { BlobPart } from './blob-part.js';
+import { BLOCK_STORES, BlockStore } from './blocks.js';
 import { Host } from './host.js';
+import { IndexFile } from './index-file.js';
 import { MemoryDisk } from './memory.js';
 import { release } from './release.js';
+import { done, ended, rowsOf } from './requests.js';
 import { Reserve, isDeletion } from './reserve.js';
 import { seal, unseal } from './sealed.js';
 
-const VERSION = 1;
+export { done };
+
+const VERSION = 2;
 const STORES = ['identity', 'names', 'parts', 'answers'];
+
+/** A replica with a larger journal moves to a worker. */
+const LARGE_BYTES = 4 << 20;
+
+/** In a worker, a file with more than this in memory becomes a Blob when it is opened. */
+const RESIDENT_BYTES_MAX = 1 << 20;
+
+/** The SDK's worker turns this on. */
+export const paging = { isOn: false };
 
 /** Files of more parts are written as one, a moment after they were opened: many small ones take long to read. */
 const PARTS_MAX = 64;
@@ -33,19 +50,24 @@ export const NEXT = '\nnext';
 export const SPACE = '\nspace ';
 
 /** One database per space. They stay in place when the pod is linked to another identity. */
-export function spaceDatabases(pod) {
+export function spaceDatabases(pod, onLarge = () => {}) {
   const database = (id) => `rhizome/${pod}${SPACE}${id}`;
   return {
     // Firefox cannot list databases before version 126; it opens an empty one instead.
     has: async (id) => (await indexedDB.databases?.())?.some(({ name }) => name === database(id)) ?? true,
-    open: (id) => BrowserDisk.open(pod + SPACE + id),
+    async open(id) {
+      const disk = await BrowserDisk.open(pod + SPACE + id);
+      disk.whenLarge.then(onLarge);
+      return disk;
+    },
     erase: (id) => deleteDatabase(database(id)),
   };
 }
 
-/** Deletes a database and its quota reserve. */
+/** Deletes a database, its index file and its quota reserve. */
 export async function deleteDatabase(name) {
   await done(indexedDB.deleteDatabase(name));
+  await IndexFile.delete(name);
   await new Reserve(name).release();
 }
 
@@ -90,6 +112,13 @@ export class BrowserDisk extends Host {
   #joining = Promise.resolve();
   #reserve;
   #compactionsLeft = 0;
+  #stores = STORES;
+  /** The files that `#appendAsBlob` has written, and that `#join` only reads back. */
+  #storedBlobs = new Set();
+  #noteLarge;
+
+  /** Resolves once the files are too large for a page's memory. */
+  whenLarge = new Promise((resolve) => (this.#noteLarge = resolve));
 
   /** Called when the files may be gone, or another page's. Opening them anew tells. */
   doubted = () => {};
@@ -115,9 +144,14 @@ export class BrowserDisk extends Host {
   }
 
   async #connect() {
-    const opening = indexedDB.open(`rhizome/${this.#name}`, VERSION);
-    opening.onupgradeneeded = () => STORES.forEach((store) => opening.result.createObjectStore(store));
-    this.#database = await done(opening);
+    this.#database = await this.#upgraded().catch(async (error) => {
+      if (!['QuotaExceededError', 'AbortError'].includes(error?.name)) throw error;
+      // A full storage opens as it is, so that its user can read and delete.
+      const opening = indexedDB.open(`rhizome/${this.#name}`);
+      opening.onupgradeneeded = () => opening.transaction.abort();
+      return done(opening).catch(() => Promise.reject(error));
+    });
+    this.#stores = this.#database.version === VERSION ? [...STORES, ...BLOCK_STORES] : STORES;
     // Whoever deletes the site's data need not wait for this page.
     this.#database.onversionchange = ({ newVersion }) => {
       this.#gone = newVersion === null ? cleared() : taken();
@@ -126,6 +160,24 @@ export class BrowserDisk extends Host {
     };
     // So a browser tells that it deleted the site's data, but also that it dropped the connection.
     this.#database.onclose = () => this.doubted();
+  }
+
+  #upgraded() {
+    const opening = indexedDB.open(`rhizome/${this.#name}`, VERSION);
+    opening.onupgradeneeded = () => {
+      const missing = [...STORES, ...BLOCK_STORES].filter((store) => !opening.result.objectStoreNames.contains(store));
+      for (const store of missing) opening.result.createObjectStore(store);
+    };
+    return done(opening);
+  }
+
+  /** Earlier releases cannot read Blobs, so they need the current version. */
+  get #isPaged() {
+    return paging.isOn && this.#stores !== STORES;
+  }
+
+  get name() {
+    return this.#name;
   }
 
   /** What is read after this nobody else changes any more. */
@@ -158,44 +210,134 @@ export class BrowserDisk extends Host {
     if (isPast) return;
     // It is opened while the files are read.
     this.#index = this.#openIndex().catch(() => {});
-    const stores = this.#database.transaction(STORES);
-    const all = (store) => {
-      const found = stores.objectStore(store);
-      return Promise.all([done(found.getAllKeys()), done(found.getAll())]);
-    };
-    const [names, parts, answers] = await Promise.all([all('names'), all('parts'), all('answers')]);
-    if (this.#isBegun && parts[0].length === 0) console.error(FILELESS);
+    const stores = this.#database.transaction(this.#stores);
+    const all = (store) => (this.#stores.includes(store) ? rowsOf(stores.objectStore(store)) : undefined);
+    const keys = done(stores.objectStore('parts').getAllKeys());
+    const [names, answers, info, parts] = await Promise.all([all('names'), all('answers'), all('blockInfo'), keys]);
+    if (this.#isBegun && parts.length === 0) console.error(FILELESS);
     const opened = await Promise.all(answers[1].map((sealed) => this.#openAnswer(sealed)));
     each([answers[0], opened], (key, answer) => this.#answers.set(key, answer));
-    const byNumber = new Map();
-    each(names, (name, number) => {
-      this.#numbers.set(name, number);
-      this.#lastNumber = Math.max(this.#lastNumber, number);
-      byNumber.set(number, []);
-    });
-    each(parts, ([number, offset], bytes) => {
-      if (!byNumber.has(number)) throw damaged('a data file is missing from the file list');
-      byNumber.get(number).push([offset, bytes]);
-    });
-    each(names, (name, number) => this.#memory.create(name, filled(byNumber.get(number))));
-    const many = [...this.#numbers].filter(([, number]) => byNumber.get(number).length > PARTS_MAX);
+    if (info) this.blocks = this.#blockStore(info[0].map((cid, at) => [cid, info[1][at]]));
+    const counts = new Map(names[1].map((number) => [number, 0]));
+    for (const [number] of parts) {
+      if (!counts.has(number)) throw damaged('a data file is missing from the file list');
+      counts.set(number, counts.get(number) + 1);
+    }
+    each(names, (name, number) => this.#numbers.set(name, number));
+    this.#lastNumber = Math.max(0, ...names[1]);
+    // One at a time, so that a journal that does not fit into memory can still move into Blobs.
+    for (const [name, number] of this.#numbers) {
+      if (await this.#loadFile(name, number)) counts.set(number, 1);
+    }
+    const many = [...counts.keys()].filter((number) => counts.get(number) > PARTS_MAX);
     if (many.length > 0) setTimeout(() => this.#join(many), JOINED_AFTER_MS);
+    if (this.#isPaged) this.indexFile = await IndexFile.open(`rhizome/${this.#name}`, () => this.#dropIndex());
+    this.#measure();
+  }
+
+  /** Resolves with whether the file was turned into a Blob. */
+  async #loadFile(name, number) {
+    const [keys, values] = await this.#rows(number);
+    const resident = values.reduce((sum, value) => sum + (value instanceof Blob ? 0 : value.length), 0);
+    const part = async (value) => {
+      if (!(value instanceof Blob)) return value;
+      return this.#isPaged ? this.#blobPart(value) : new Uint8Array(await value.arrayBuffer());
+    };
+    const parts = await Promise.all(values.map(part));
+    this.#memory.create(name, filled(keys.map(([, offset], at) => [offset, parts[at]])));
+    if (!this.#isPaged || resident <= RESIDENT_BYTES_MAX) return false;
+    await this.#store(name, number);
+    values.filter((value) => !(value instanceof Blob)).forEach(release);
+    return true;
+  }
+
+  #rows(number) {
+    return rowsOf(this.#database.transaction('parts').objectStore('parts'), partsOf(number));
+  }
+
+  #blobPart(blob) {
+    return new BlobPart(blob, () => this.doubted());
+  }
+
+  #blockStore(info) {
+    const read = (cid) => done(this.#database.transaction('blocks').objectStore('blocks').get(cid));
+    return new BlockStore({
+      enqueue: (write, undo, written) => {
+        this.#note(write, undo);
+        this.#changes.at(-1).written = written;
+      },
+      change: async (write) => this.#change(['identity', ...BLOCK_STORES], 'relaxed', write),
+      read: async (cid) => this.#reconnecting(() => read(cid)),
+    }, info);
+  }
+
+  /** A page of the index file is corrupt. The index is rebuilt from the journal. */
+  #dropIndex() {
+    if (this.#isClosed) return;
+    this.#change(['identity'], 'default', ({ identity }) => identity.delete('index')).catch(() => {});
+    if (this.indexFile.takeCorruption()) this.lost(damaged('its index is corrupt'));
+  }
+
+  /** Returns the size of the files. */
+  #measure() {
+    const bytes = [...this.#numbers.keys()].reduce((sum, name) => sum + this.#memory.size(name), 0);
+    if (bytes > LARGE_BYTES) this.#noteLarge();
+    return bytes;
   }
 
   /**
    * Writes each of these files as one part, in a transaction of its own: where there is no room for that
    * the parts stay as they are, and there may be some for what people write.
    */
-  async #join(files) {
-    for (const [name, number] of files) {
+  async #join(numbers) {
+    for (const number of numbers) {
       // Then memory and database say the same, and later changes come behind this one.
       while (this.#isBusy) await this.settled();
-      // It may have been removed since.
-      if (this.#isClosed || this.#numbers.get(name) !== number) continue;
-      const bytes = this.#memory.bytes(name);
-      await this.#change(['identity', 'parts'], 'default', (stores) => replace(stores, number, bytes)).catch(() => {});
-      release(bytes);
+      // It may have been renamed or removed since.
+      const [name] = [...this.#numbers].find(([, other]) => other === number) ?? [];
+      if (!this.#isClosed && name !== undefined) await this.#store(name, number).catch(() => {});
     }
+  }
+
+  async #store(name, number) {
+    const isStored = this.#storedBlobs.delete(number);
+    const value = this.#isPaged ? !isStored && this.#toBlob(name) : this.#memory.bytes(name);
+    const parts = this.#memory.parts(name);
+    const write = (stores) => replace(stores, number, value);
+    const isWritten = isStored || (await this.#change(['identity', 'parts'], 'default', write).then(() => true, () => false));
+    if (!this.#isPaged) return release(value);
+    // The browser holds a new Blob in memory. The database's copy is a file.
+    const [, rows] = isWritten ? await this.#rows(number) : [[], []];
+    const isUnchanged = this.#numbers.get(name) === number && this.#memory.parts(name) === parts && parts.length === 1;
+    if (isUnchanged && rows.length === 1 && rows[0].size === parts[0].length) this.#replaceParts(name, rows[0]);
+  }
+
+  /** Moves a file's bytes out of this thread's memory. */
+  #toBlob(name) {
+    const bytes = this.#memory.bytes(name);
+    const blob = new Blob([bytes]);
+    release(bytes);
+    this.#replaceParts(name, blob);
+    return blob;
+  }
+
+  #replaceParts(name, blob) {
+    this.#memory.remove(name);
+    this.#memory.create(name, [this.#blobPart(blob)]);
+  }
+
+  /** Has a closed file that is not written yet stored as a Blob: pruning writes a whole journal at once. */
+  #appendAsBlob(name, number) {
+    const appends = this.#changes.filter(({ appendsTo }) => appendsTo === number);
+    const bytes = appends.reduce((sum, { part }) => sum + (part?.length ?? 0), 0);
+    if (bytes === 0 || bytes !== this.#memory.size(name) || appends[0].offset !== 0) return;
+    const blob = this.#toBlob(name);
+    for (const change of appends) {
+      release(change.part);
+      change.part = undefined;
+    }
+    appends[0].part = blob;
+    this.#storedBlobs.add(number);
   }
 
   /** Rejects if a row is missing. */
@@ -285,6 +427,7 @@ export class BrowserDisk extends Host {
         chunks.push(key);
         [chunk, sealed].forEach(release);
       }
+      this.indexFile?.flush();
       await change((store) => {
         store.put({ chunks }, 'index');
         store.delete(IDBKeyRange.bound([], [save]));
@@ -360,12 +503,15 @@ export class BrowserDisk extends Host {
 
   append(name, bytes) {
     const [number, offset] = [this.#number(name), this.#memory.size(name)];
-    const part = this.#memory.append(name, bytes);
-    this.#note(
-      (stores) => stores.parts.put(part, [number, offset]),
-      () => this.#memory.truncate(name, offset),
-    );
-    this.#changes.at(-1).appendsTo = number;
+    const change = {
+      appendsTo: number,
+      offset,
+      part: this.#memory.append(name, bytes),
+      write: (stores) => change.part && stores.parts.put(change.part, [number, offset]),
+      undo: () => this.#memory.truncate(name, offset),
+    };
+    this.#changes.push(change);
+    this.#isNew = true;
     if (this.#isBegun) return;
     this.#isBegun = true;
     this.#note((stores) => stores.identity.put(true, 'begun'), () => (this.#isBegun = false));
@@ -374,8 +520,9 @@ export class BrowserDisk extends Host {
   truncate(name, size) {
     if (size === this.#memory.size(name)) {
       // A segment is closed. Chromium stores it best as one value, but that must not fail a write.
-      const files = [[name, this.#number(name)]];
-      setTimeout(() => (this.#joining = this.#joining.then(() => this.#join(files))));
+      const number = this.#number(name);
+      if (this.#isPaged) this.#appendAsBlob(name, number);
+      setTimeout(() => (this.#joining = this.#joining.then(() => this.#join([number]))));
       return;
     }
     const [number, before] = [this.#number(name), this.#memory.bytes(name)];
@@ -484,6 +631,7 @@ export class BrowserDisk extends Host {
       [this.#changes, this.#waiting] = [[], []];
       try {
         if (changes.length > 0) await this.#commitWithinQuota(changes);
+        for (const { written } of changes) written?.();
         for (const { resolve } of waiting) resolve();
       } catch (error) {
         this.#undo(changes, waiting, error);
@@ -507,14 +655,14 @@ export class BrowserDisk extends Host {
         break;
       } catch (error) {
         if (error?.name !== 'QuotaExceededError') throw error;
+        if (!isRetry && (await BlockStore.evictDownTo(0))) this.#compactionsLeft = COMPACTIONS_MAX;
         if (!isRetry && all.some(({ requests }) => requests?.some(isDeletion))) await makeSpace();
         else if ((this.#compactionsLeft -= 1) >= 0) await promptCompaction();
         else throw error;
       }
     }
     if (removed.size > 0) this.#compactionsLeft = COMPACTIONS_MAX;
-    const sizes = Array.from(this.#numbers.keys(), (name) => this.#memory.size(name));
-    await this.#reserve.fit(sizes.reduce((sum, size) => sum + size, 0));
+    await this.#reserve.fit(this.#measure());
   }
 
   async #commit(changes) {
@@ -522,14 +670,19 @@ export class BrowserDisk extends Host {
     const preparing = changes.flatMap(({ prepare }) => prepare?.() ?? []);
     if (preparing.length > 0) await Promise.all(preparing);
     const write = (stores) => changes.forEach((change) => change.write(stores));
+    // To write twice does no harm.
+    await this.#reconnecting(() => this.#change(this.#stores, 'strict', write));
+  }
+
+  /** Browsers drop the connections of pages that were out of sight. */
+  async #reconnecting(action) {
     try {
-      await this.#change(STORES, 'strict', write);
+      return await action();
     } catch (error) {
       if (this.#gone) throw this.#gone;
-      // Browsers drop the connections of pages that were out of sight. To write twice does no harm.
       if (this.#isClosed || error instanceof RhizomeError || error?.name === 'QuotaExceededError') throw error;
       await this.#connect();
-      await this.#change(STORES, 'strict', write);
+      return action();
     }
   }
 
@@ -560,11 +713,14 @@ export class BrowserDisk extends Host {
     for (const { undo } of [...changes, ...this.#changes].reverse()) undo();
     for (const { reject } of [...waiting, ...this.#waiting]) reject(error);
     [this.#changes, this.#waiting] = [[], []];
+    this.#storedBlobs.clear();
     this.lost(error);
   }
 
   close() {
     this.#isClosed = true;
+    this.blocks?.close();
+    this.indexFile?.close();
     this.#database.close();
   }
 }
@@ -605,7 +761,7 @@ const partsOf = (number) => IDBKeyRange.bound([number, 0], [number, Infinity]);
 /** Makes `bytes` all of a file. */
 function replace({ parts }, number, bytes) {
   parts.delete(partsOf(number));
-  if (bytes.length > 0) parts.put(bytes, [number, 0]);
+  if ((bytes.size ?? bytes.length) > 0) parts.put(bytes, [number, 0]);
 }
 
 function each([keys, values], visit) {
@@ -616,20 +772,4 @@ function each([keys, values], visit) {
 function transact(database, names, durability) {
   const transaction = database.transaction(names, 'readwrite', { durability });
   return [Object.fromEntries(names.map((name) => [name, transaction.objectStore(name)])), transaction];
-}
-
-/** The result of a request. */
-export function done(request) {
-  return new Promise((resolve, reject) => {
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(request.error);
-  });
-}
-
-/** The end of a transaction, which is durable then. */
-function ended(transaction) {
-  return new Promise((resolve, reject) => {
-    transaction.oncomplete = resolve;
-    transaction.onabort = () => reject(transaction.error);
-  });
 }

@@ -56,6 +56,11 @@ export class MemoryDisk extends Host {
     return part;
   }
 
+  /** The array of its parts, which stays the same until the file is replaced. */
+  parts(name) {
+    return this.#file(name).parts;
+  }
+
   /** A copy of all its bytes. */
   bytes(name) {
     const bytes = new Uint8Array(this.size(name));

@@ -2,9 +2,8 @@
 
 /** @import { FileEntry, FolderInfo, ListFilesOptions, PutFileOptions, TransferOptions } from '../index.js' */
 /** @import { Backend } from '../views/internal.js' */
-import { CHUNK_BYTES, checkUploadSize, fromBase64, toBlob } from '../attachments.js';
+import { CHUNK_BYTES, fromBase64, toBlob } from '../attachments.js';
 import { opaque } from '../opaque.js';
-import { OpenPod } from '../open-pod.js';
 import { camelCase, requestFields } from '../spaces/names.js';
 import { base64 } from '../values.js';
 
@@ -15,7 +14,7 @@ export class Files {
 
   #backend;
 
-  /** @param {Pick<Backend, 'ask'> & { identity?: unknown }} backend */
+  /** @param {Pick<Backend, 'ask'>} backend */
   constructor(backend) {
     this.#backend = backend;
   }
@@ -63,8 +62,6 @@ export class Files {
   async upload(folder, path, contents, { signal, onProgress, ...options } = {}) {
     const fields = requestFields('upload', options, ['base', 'mtimeMs']);
     const blob = toBlob('upload', contents);
-    // A replica in this program holds its uploads in memory. A pod does not.
-    if ((this.#backend.identity ?? this.#backend) instanceof OpenPod) checkUploadSize(blob);
     /** @type {string[]} */
     const parts = [];
     for (let offset = 0; ; offset += CHUNK_BYTES) {

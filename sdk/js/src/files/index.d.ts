@@ -63,7 +63,7 @@ export interface Files {
   stat(folder: string, path: string): Promise<FileEntry>;
   /** Reads a path or a version. Rejects with `unavailable` if neither this device nor a connected one has it. */
   download(folder: string, file: string | FileEntry, options?: TransferOptions): Promise<Blob>;
-  /** Writes a file. A replica in this program accepts up to 100 MB. */
+  /** Writes a file. */
   upload(folder: string, path: string, contents: Blob | ArrayBuffer | ArrayBufferView, options?: PutFileOptions): Promise<FileEntry>;
   createDirectory(folder: string, path: string): Promise<FileEntry>;
   /** Moves a file or a directory. It never replaces a file. */

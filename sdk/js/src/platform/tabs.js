@@ -6,7 +6,8 @@
 
 import { SIGNED_OUT, afterErasing } from '../disks/erase-indexeddb.js';
 import { BrowserDisk, cleared, spaceDatabases } from '../disks/indexeddb.js';
-import { joinPod, latest, openPod, outOfReach, prepare } from '../earlier-data.js';
+import { isLarge, markLarge } from '../disks/large.js';
+import { joinHere, latest, openPod, outOfReach, prepare } from '../earlier-data.js';
 import { RhizomeError, closed, dataOf, refusal, signedOut, told, wentOver } from '../error.js';
 import { soon } from '../isolated.js';
 import { joinDevServer } from '../linking.js';
@@ -14,6 +15,7 @@ import { devServer } from '../neighbours.js';
 import { Owner } from '../ownership.js';
 import { Router } from '../spaces/replica/router.js';
 import { loadReplica } from '../wasm.js';
+import { RemoteRouter } from '../worker/remote.js';
 import { isCleared } from './storage-probe.js';
 import { WriteActivity } from './write-activity.js';
 
@@ -42,6 +44,9 @@ const ANSWERED_MS = 2_000;
 
 /** After this long without an answer or a leader, a tab checks whether the site's data still exists. */
 const PROBE_MS = 2_000;
+
+/** A pod that has grown large moves to a worker once no tab has written for this long. */
+const HANDOVER_IDLE_MS = 2_000;
 
 /** A tab's way to the replica, wherever that is. */
 export class Tabs {
@@ -79,6 +84,8 @@ export class Tabs {
   #isOnline = true;
   #offline = new Set();
   #isProbing = false;
+  /** Whether this tab has seen the pod outgrow a page's memory. Its marker may not fit into a full storage. */
+  #isLarge = false;
 
   /** Opens the pod of a name, which `linking` makes a device; resolves once some tab has it. */
   static async open(name, linking) {
@@ -332,7 +339,7 @@ export class Tabs {
       const name = await this.#behind();
       const keepNote = (_, text) => this.#behind(text);
       const owner = async () => new Owner(await this.#call(GENESIS), await this.#call('account.peers'));
-      await prepare({ next: () => BrowserDisk.open(name), keepNote }, this.#linking, owner);
+      await prepare({ next: () => BrowserDisk.open(name), keepNote }, this.#linking, owner, this.#handOver);
       return name;
     });
     this.#linking = undefined;
@@ -399,21 +406,66 @@ export class Tabs {
     if (this.source && (await Promise.race([loaded, pause(LOADED_MS).then(() => STILL_LOADING)])) === STILL_LOADING) {
       throw STILL_LOADING;
     }
-    const first = await BrowserDisk.open(this.#name.slice('rhizome/'.length), this.#mark);
-    const pod = await this.#openOn(await latest(first));
+    const { router, disk, mark, pod } = (await this.#openInWorker()) ?? (await this.#openInPage());
     if (signal.aborted) {
-      await pod.close();
+      await router.close();
       throw closed();
     }
-    const router = new Router(pod, spaceDatabases(this.#name.slice('rhizome/'.length)));
-    [this.#pod, this.#disk, this.#mark] = [router, pod.disk, first.mark];
+    [this.#pod, this.#disk, this.#mark] = [router, disk, mark];
     this.#activity = new WriteActivity();
     this.#disk.doubted = () => this.#pod === router && this.#yield();
-    devServer()?.serves(pod);
+    if (pod) devServer()?.serves(pod);
     const waited = this.#disk.answered().map((key) => key.split(' ')[0]);
     for (const tab of new Set(waited)) this.#serveUntilGone(tab);
     this.#announce();
     this.#follow(this.#me, this.#disk.behind);
+  }
+
+  /** Resolves with nothing if the pod is small, or no worker is available. */
+  async #openInWorker() {
+    this.#isLarge ||= await isLarge(this.#name);
+    const router = this.#isLarge && (await RemoteRouter.start());
+    if (!router) return undefined;
+    await markLarge(this.#name);
+    const [name, isKnown] = [this.#name.slice('rhizome/'.length), Boolean(this.source)];
+    const mark = await router.open({ name, mark: this.#mark, isKnown, isJoining: await this.#isJoining() });
+    return { router, disk: router.disk, mark };
+  }
+
+  async #openInPage() {
+    const name = this.#name.slice('rhizome/'.length);
+    const first = await BrowserDisk.open(name, this.#mark);
+    const pod = await this.#openOn(await latest(first));
+    if (!pod) return (await this.#openInWorker()) ?? this.#openInPage();
+    let isMoving = false;
+    const onLarge = () => (isMoving ||= this.#moveToWorker(router));
+    const router = new Router(pod, spaceDatabases(name, onLarge));
+    pod.disk.whenLarge.then(onLarge);
+    return { router, disk: pod.disk, mark: first.mark, pod };
+  }
+
+  /** Starts a worker once `disk` is large. */
+  #handOver = (disk) => disk.whenLarge.then(() => this.#startWorker());
+
+  async #startWorker() {
+    const worker = await RemoteRouter.start();
+    // A pod that was erased meanwhile must not get a marker.
+    if (worker && !this.#isClosed) {
+      this.#isLarge = true;
+      await markLarge(this.#name);
+    }
+    return worker;
+  }
+
+  /** Gives up the lead at a moment without writes, so that the next leader opens the pod in a worker. */
+  async #moveToWorker(router) {
+    const worker = await this.#startWorker();
+    worker?.terminate();
+    while (worker && this.#pod === router) {
+      const token = this.#activity.token();
+      await pause(HANDOVER_IDLE_MS);
+      if (this.#pod === router && this.#activity.isIdleSince(token) && this.#asked.size === 0) await this.#yield();
+    }
   }
 
   /** Tells a tab, or all, that this one leads. */
@@ -429,17 +481,22 @@ export class Tabs {
     }
     if (this.#linking && !(await disk.identity())) {
       // Nobody has documents here yet, and there is nothing to go over from.
-      const pod = await joinPod(async () => disk, this.#linking);
+      const pod = await joinHere(disk, this.#linking, this.#handOver).catch((error) => {
+        disk.close();
+        throw error;
+      });
       this.#linking = undefined;
       return pod;
     }
     await joinDevServer(disk);
-    return openPod(disk, async () => {
-      const { held } = await navigator.locks.query();
-      const isJoining = held.some(({ name }) => name === this.#joining);
-      if (isJoining) this.#outlastJoiner();
-      return isJoining;
-    });
+    return openPod(disk, () => this.#isJoining());
+  }
+
+  async #isJoining() {
+    const { held } = await navigator.locks.query();
+    const isJoining = held.some(({ name }) => name === this.#joining);
+    if (isJoining) this.#outlastJoiner();
+    return isJoining;
   }
 
   /** Asks a new leader all that was not answered, in the order in which it was asked. */

@@ -69,7 +69,7 @@ export interface Spaces {
 }
 
 /** Documents shared with other people. Members are given by name or id. Status and attachments need an own replica. */
-export interface Space extends Pick<Rhizome, 'connect' | 'files' | 'status' | 'watchStatus' | 'uploadAttachment' | 'downloadAttachment' | 'pendingAttachments'> {
+export interface Space extends Pick<Rhizome, 'connect' | 'files' | 'status' | 'watchStatus' | 'uploadAttachment' | 'downloadAttachment' | 'streamAttachment' | 'pendingAttachments'> {
   readonly id: string;
   readonly name: string;
   /** This member's id. */

@@ -4,7 +4,7 @@
 /** @import { Backend } from '../views/internal.js' */
 /** @import { InviteOptions, Role, SpaceInfo, WriteRules } from './index.js' */
 import { checkFunction, nameOf } from '../arguments.js';
-import { downloadAttachment, uploadAttachment } from '../attachments.js';
+import { downloadAttachment, streamAttachment, uploadAttachment } from '../attachments.js';
 import { Database } from '../database.js';
 import { Files } from '../files/files.js';
 import { isolated, unheard } from '../isolated.js';
@@ -184,6 +184,11 @@ export class Space {
   /** @param {Attachment} attachment @param {TransferOptions} [options] */
   downloadAttachment(attachment, options) {
     return downloadAttachment(this.#backend, attachment, options);
+  }
+
+  /** @type {import('../index.js').Rhizome['streamAttachment']} */
+  streamAttachment(attachment, options) {
+    return streamAttachment(this.#backend, attachment, options);
   }
 
   /** @returns {Promise<number>} */

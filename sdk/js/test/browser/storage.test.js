@@ -63,7 +63,7 @@ test("the site's database shows nothing that any tab wrote, and each write waits
       if (mode === 'readwrite' && stores.includes('parts')) durabilities.add(transaction.durability);
       return transaction;
     };
-    await db.doc('notes/canary-1').set({ 'canary-2': 'canary-3' });
+    await db.doc('notes/canary-1').set({ 'canary-2': 'canary-3', file: await rhizome.uploadAttachment(new Blob(['canary-6'])) });
   });
   const stores = await follower.evaluate(async () => {
     await open();
@@ -79,7 +79,7 @@ test("the site's database shows nothing that any tab wrote, and each write waits
     };
     return Object.fromEntries(await Promise.all(Array.from(database.objectStoreNames, all)));
   });
-  assert.deepEqual(stores, { answers: [], identity: ['canary-0'], names: [], parts: [] });
+  assert.deepEqual(stores, { answers: [], blockInfo: [], blocks: [], identity: ['canary-0'], names: [], parts: [] });
   assert.deepEqual(await leader.evaluate(() => [...durabilities]), ['strict']);
 });
 
@@ -450,7 +450,7 @@ test('a storage that fails, or is damaged', { skip }, async (t) => {
         identity.put(found, 'this');
       });
       await damage('names', 'names', (names) => names.clear());
-      (await done(indexedDB.open('rhizome/newer', 2))).close();
+      (await done(indexedDB.open('rhizome/newer', 3))).close();
       return [await refusal('keys'), await refusal('names'), await refusal('newer')];
     });
     const damaged = 'data-loss RZ-0301';

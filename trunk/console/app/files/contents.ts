@@ -16,9 +16,6 @@ export interface FolderRef {
   backend: Backend;
 }
 
-/** A replica in a browser holds its uploads in memory. */
-const BROWSER_UPLOAD_BYTES_MAX = 100e6;
-
 /** Browsers may fail to assemble a larger download. */
 const READ_BYTES_MAX = 2e9;
 
@@ -75,9 +72,6 @@ interface Upload {
 
 export async function uploadFile({ backend, id: folder }: FolderRef, upload: Upload) {
   const { path, file, base, signal, onProgress } = upload;
-  if (backend.attachments && file.size > BROWSER_UPLOAD_BYTES_MAX) {
-    throw new Error(`It is larger than ${size(BROWSER_UPLOAD_BYTES_MAX)}. Add it on a computer.`);
-  }
   const parts: string[] = [];
   const nextChunk = async () => {
     signal?.throwIfAborted();
