@@ -5,6 +5,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { SPACES } from '../src/disks/erase-folder.js';
 import * as firestore from '../src/firestore/index.js';
 import { hintForApp } from '../src/hints.js';
 import { Rhizome, increment } from '../src/index.js';
@@ -75,6 +76,18 @@ test('each native write can wait for its own verdict', async (t) => {
   assert.equal(await dataOf(c, 'open/3'), undefined);
 });
 
+test('a write whose precondition fails at commit is rejected as a conflict', async (t) => {
+  const { a, b, net, close } = await testCluster();
+  t.after(close);
+  net.partition([a], [b]);
+  const create = (db) => db._write('data.batch', '"ops":[{"op":"create","path":"seats/1","fields":{}}]', COMMITTED);
+  const late = rejection(create(b), { code: 'failed-precondition', message: /exists already/ });
+  await create(a);
+  await net.healAndSettle();
+  await late;
+  assert.deepEqual(await rejectedIn(b), [['RZ-0108', 'set seats/1']]);
+});
+
 test('closing the pod leaves a write unconfirmed, not rejected', async () => {
   const { a, b, net, close } = await testCluster();
   net.partition([a], [b]);
@@ -123,13 +136,6 @@ test('in a hosted space', { skip }, async (t) => {
     const dan = await member(t, 'Dan');
     const set = (path) => () => firestore.setDoc(dan.ref(path), { text: path });
     await rejectedAfter(dan, set('closed/1'), () => setRules(FIRESTORE_APP, { closed: {} }), DENIED);
-    await set('open/gone')();
-    const remove = async () => {
-      const place = { space: 'Trip', app: FIRESTORE_APP, path: 'open/gone' };
-      await until('the owner has it', () => ana.ask('data.get', place), { mayReject: true });
-      await ana.ask('data.delete', { ...place, wait: 'committed' });
-    };
-    await rejectedAfter(dan, () => firestore.updateDoc(dan.ref('open/gone'), { n: 1 }), remove, { code: 'not-found' });
     await rejectedAfter(dan, set('open/late'), () => setRole('Dan', 'reader'), DEMOTED);
     await assert.rejects(set('open/later')(), { code: 'permission-denied', message: /reader/ });
     await firestore.terminate(dan.db);
@@ -137,7 +143,6 @@ test('in a hosted space', { skip }, async (t) => {
     const db = (await (await open(t, 'Dan')).spaces.open('Trip')).connect(FIRESTORE_APP);
     assert.deepEqual(await rejectedIn(db), [
       ['RZ-0102', 'set open/late'],
-      ['RZ-0108', 'update open/gone'],
       ['RZ-0504', 'set closed/1'],
     ]);
     const [{ error, changes }] = await db.rejectedWrites();
@@ -195,7 +200,7 @@ test('with an account', { skip }, async (t) => {
 
   await t.test('a space that the host refuses is not created', async () => {
     for (let count = 1; count < 16; count += 1) await rhizome.spaces.create(`Space ${count}`);
-    const stored = async () => [(await rhizome.spaces.list()).length, (await tenants()).length, readdirSync(join(root, 'account', 'spaces')).length];
+    const stored = async () => [(await rhizome.spaces.list()).length, (await tenants()).length, readdirSync(join(root, 'account', SPACES)).length];
     assert.deepEqual(await stored(), [16, 17, 16]);
     await assert.rejects(rhizome.spaces.create('One more'), { id: 'RZ-0209', message: /at most 16 spaces/ });
     assert.deepEqual(await stored(), [16, 17, 16]);

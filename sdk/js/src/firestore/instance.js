@@ -201,7 +201,6 @@ export class Firestore {
         if (this._settings.writeAck !== 'local') await verdict(pod, this._namespace, receipt);
       });
     } catch (error) {
-      if (/^write conflicts.*does not exist; create it with set$/s.test(error.message)) error.code = 'not-found';
       if (!this.#ended && error.code !== 'cancelled') throw error;
       // It has not failed: the next instance sends it. Firestore's client leaves the promise open, too.
       await new Promise(() => {});

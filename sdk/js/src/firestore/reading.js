@@ -69,8 +69,11 @@ export async function catchUp(db, what) {
   try {
     await db._catchingUp;
   } catch (error) {
-    if (error.code !== 'deadline-exceeded') throw error;
-    throw new FirestoreError('unavailable', `cannot ${what}: ${error.message}`, { cause: error });
+    // A reader cannot write the barrier, and relies on what the host has reported.
+    const isReader = error.message.endsWith('reader role in the space');
+    if (isReader && (await db._caughtUp())?.current) return;
+    if (!isReader && error.code !== 'deadline-exceeded') throw error;
+    throw new FirestoreError('unavailable', `cannot ${what}: ${isReader ? 'this device has not caught up' : error.message}`, { cause: error });
   }
 }
 

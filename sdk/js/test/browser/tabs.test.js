@@ -269,33 +269,38 @@ test('tabs whose data the browser deletes', { skip }, async (t) => {
   });
 
   await t.test('calls that the leading tab never answers fail after the deletion, and only then', async () => {
-    const leader = await browser.tab();
-    await openIn([leader, second], 'stalled');
-    const debugging = await browser.context.newCDPSession(leader);
-    await debugging.send('Debugger.enable');
+    // Pages from before a deletion do not share their locks with later ones.
+    const [leader, follower] = [await browser.tab(), await browser.tab()];
+    await openIn([leader, follower], 'stalled');
+    // A synchronous request blocks the page until its route is fulfilled.
     const stall = async () => {
-      const paused = new Promise((resolve) => debugging.once('Debugger.paused', resolve));
-      await debugging.send('Runtime.evaluate', { expression: 'setTimeout(() => { debugger; })' });
-      await paused;
+      let intercepted;
+      const route = new Promise((resolve) => (intercepted = resolve));
+      await leader.route('**/stall', intercepted);
+      await leader.evaluate(() => void setTimeout(() => {
+        const request = new XMLHttpRequest();
+        request.open('POST', '/stall', false);
+        request.send();
+      }));
+      return route;
     };
-    await second.evaluate(() => {
+    await follower.evaluate(() => {
       const { close } = IDBDatabase.prototype;
       IDBDatabase.prototype.close = function () {
         globalThis.hasProbed = true;
         close.call(this);
       };
     });
-    await stall();
-    const slow = second.evaluate(write);
-    await until('the waiting tab has checked the storage', () => second.evaluate('globalThis.hasProbed'));
-    await debugging.send('Debugger.resume');
+    const held = await stall();
+    const slow = follower.evaluate(write);
+    await until('the waiting tab has checked the storage', () => follower.evaluate('globalThis.hasProbed'));
+    await held.fulfill();
     assert.equal(await slow, 'written');
 
     await stall();
     await clear();
     const status = () => rhizome.status().catch(({ code }) => code);
-    assert.deepEqual(await Promise.all([second.evaluate(write), second.evaluate(status)]), ['data-loss', 'data-loss']);
-    await debugging.send('Debugger.resume');
+    assert.deepEqual(await Promise.all([follower.evaluate(write), follower.evaluate(status)]), ['data-loss', 'data-loss']);
     await leader.close();
   });
 
