@@ -21,4 +21,4 @@ pub use names::{
     ADDRESS_STREAM, KEEPALIVE_STREAM, LINK_NAME, LINK_STREAM, REACH_STREAM, SESSION_STREAM,
     is_websocket, server_name,
 };
-pub use names::{PRESENCE_STREAM, SPACE_PREFIX, SPACE_STREAM, space_name};
+pub use names::{HOSTS_STREAM, PRESENCE_STREAM, SPACE_PREFIX, SPACE_STREAM, space_name};

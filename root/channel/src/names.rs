@@ -21,6 +21,9 @@ pub const KEEPALIVE_STREAM: u8 = 7;
 /// does not know, but ends a session in which it does not know a message.
 pub const REACH_STREAM: u8 = 9;
 
+/// The stream on which devices exchange the encrypted addresses of their hosts, through a host.
+pub const HOSTS_STREAM: u8 = 10;
+
 /// The stream that carries presence values in a space.
 pub const PRESENCE_STREAM: u8 = 11;
 

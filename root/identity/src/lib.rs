@@ -19,9 +19,9 @@ pub use certificate::{
     DeviceKind, NAME_SEALED_BYTES_MAX,
 };
 pub use control::space::{
-    INVITES_MAX, Invite, MEMBER_DEVICES_MAX, MEMBERS_MAX, Member, MemberId, PublicKeys,
-    REQUESTS_MAX, RequestBody, Role, SPACE_DEVICES_MAX, SPACE_REQUEST_BYTES_MAX, SpaceChange,
-    SpaceRequest, SpaceRule, SpaceState,
+    EARLIER_REQUESTS_MAX, INVITES_MAX, Invite, MEMBER_DEVICES_MAX, MEMBERS_MAX, Member, MemberId,
+    PublicKeys, REQUESTS_MAX, RequestBody, Role, SPACE_DEVICES_MAX, SPACE_REQUEST_BYTES_MAX,
+    SpaceChange, SpaceRequest, SpaceRule, SpaceState,
 };
 pub use control::{
     ADMIN_SIGNATURES, ADMINS_GUARDED, ADOPT_DEPTH_MAX, ADOPT_KEYS_BYTES_MAX, AddDevice, Admission,

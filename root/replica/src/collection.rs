@@ -47,7 +47,12 @@ impl Summary {
 
     /// Whether it allows the deletion of the file sets that it names.
     pub(crate) const fn releases_files(&self) -> bool {
-        self.forgets || self.files.is_some()
+        self.forgets && !self.is_of_attachments() || self.files.is_some()
+    }
+
+    /// See [`Release::is_of_attachments`].
+    pub(crate) const fn is_of_attachments(&self) -> bool {
+        self.checkpoint.is_none() && self.files.is_none()
     }
 }
 
@@ -77,6 +82,16 @@ impl Releases {
     /// Whether one of the releases `ids` names `set`.
     pub(crate) fn any_names(&self, ids: &[Cid], set: &Cid) -> bool {
         ids.iter().any(|id| self.stored[id].sets.contains(set))
+    }
+
+    /// Whether a release that only builds of support level 3 read names `set`.
+    pub(crate) fn names_as_attachment(&self, set: &Cid) -> bool {
+        self.stored.values().any(|one| one.is_of_attachments() && one.sets.contains(set))
+    }
+
+    /// The order index up to which a host may have pruned. Cancelled releases count too.
+    pub(crate) fn pruned_up_to(&self) -> Option<u64> {
+        self.stored.values().filter(|one| one.forgets).map(|one| one.seen.i).max()
     }
 
     pub(crate) fn ids(&self) -> impl Iterator<Item = Cid> {

@@ -260,6 +260,18 @@ impl Membership {
             && !(state.is_space() && self.is_browser(device))
     }
 
+    /// An owner's browser releases a space's attachments only if no owner has a pod to do that.
+    pub(crate) fn may_release_attachments(&self, device: &DeviceId) -> bool {
+        self.control.state().is_live(device)
+            && self.was_owners_browser(device)
+            && self.attesters().is_empty()
+    }
+
+    pub(crate) fn was_owners_browser(&self, device: &DeviceId) -> bool {
+        let state = self.control.state();
+        state.is_space() && state.was_custodian(device) && self.is_browser(device)
+    }
+
     /// The devices that may have relayed entries between cloud peers: those with keys, unless their
     /// removal is committed here. They received no entries after that.
     pub(crate) fn carriers(&self) -> impl Iterator<Item = DeviceId> {

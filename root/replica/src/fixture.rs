@@ -289,6 +289,14 @@ fn a_release_of_version_2_reads_back_and_no_byte_of_it_can_be_changed() {
     check_release("release-v2.cbor", release);
 }
 
+#[test]
+fn a_release_of_version_3_reads_back_and_no_byte_of_it_can_be_changed() {
+    let (checkpoint, base, files) = (None, None, None);
+    let sets = vec![cid(b"attachment")];
+    let release = crate::Release { checkpoint, seen: SEEN, sets, forgets: true, base, files };
+    check_release("release-v3.cbor", release);
+}
+
 fn check_release(name: &str, release: crate::Release) {
     let good = check(name, &release.clone().sign(&keys()).bytes);
     assert_eq!(peek_kind(&good), Some("release"));

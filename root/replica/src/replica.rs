@@ -16,6 +16,7 @@
 
 mod blocks;
 mod bootstrap;
+mod browser_accounts;
 mod checkpoint_sync;
 mod commands;
 mod complete;

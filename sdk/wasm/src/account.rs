@@ -5,9 +5,13 @@
 
 mod calls;
 mod devices;
+mod export;
 mod history;
+mod hosts;
 mod linking;
+mod moving;
 mod sign_in;
+mod sign_out;
 mod upkeep;
 
 use crate::browser::Browser;
@@ -24,26 +28,40 @@ use serde_bytes::ByteBuf;
 use serde_json::{Value as Json, json};
 
 /// The state that an account keeps in memory.
+#[derive(Default)]
 pub(crate) struct Account {
     /// The recovery kit of a founding device, until the user has confirmed it.
     kit: Option<RecoveryKit>,
     calls: Vec<calls::Call>,
     linking: Option<linking::Linking>,
+    hosts: hosts::Reports,
+    relay: Option<moving::Relay>,
+    /// Whether this device's sign-out notice is meant. Otherwise an erasure was interrupted.
+    is_signing_out: bool,
+    /// Until when upkeep waits for the host's manifests, to release the earlier checkpoints.
+    tidies_until_ms: u64,
 }
 
 impl Account {
     pub(crate) fn new(kit: Option<[u8; 32]>) -> Self {
-        Self { kit: kit.map(RecoveryKit::from_entropy), calls: Vec::new(), linking: None }
+        Self { kit: kit.map(RecoveryKit::from_entropy), ..Self::default() }
     }
 }
 
 /// Serves the method `account.VERB`.
 pub(crate) async fn method(browser: &Browser, verb: &str, request: &str) -> Outcome {
     let arguments: Json = parsed(request)?;
-    if verb != "confirmKit" {
-        return browser.with(|replica, clock| replica.account_step(clock, verb, &arguments))?;
+    match verb {
+        "confirmKit" => confirm_kit(browser, &arguments).await,
+        "enrollSpace" => moving::enroll_space(browser, &arguments).await,
+        "handOverSpace" => moving::hand_over_space(browser, &arguments).await,
+        "moveHandle" => moving::move_handle(browser, &arguments).await,
+        _ => browser.with(|replica, clock| replica.account_step(clock, verb, &arguments))?,
     }
-    let device = browser.with(|it, _| it.own_kit(&arguments).map(|_| it.keys.clone()))??;
+}
+
+async fn confirm_kit(browser: &Browser, arguments: &Json) -> Outcome {
+    let device = browser.with(|it, _| it.own_kit(arguments).map(|_| it.keys.clone()))??;
     let keys = hex(&KeyFile { device, kit: None }.to_bytes());
     browser.request(json!({ "op": "replaceKeys", "keys": keys })).await?;
     browser.lock().account.kit = None;
@@ -70,6 +88,16 @@ impl Replica {
             "needsUpkeep" => return Ok(self.needs_upkeep().into()),
             "upkeep" => return self.upkeep(clock).map(Json::from),
             "countAbsences" => return self.count_absences(clock, arguments),
+            "releaseAttachments" => return self.release_attachments(clock, arguments),
+            "isReleased" => return Ok(self.has_host_releases().into()),
+            "signOut" => return self.sign_out(clock, arguments),
+            "export" => return self.export_page(arguments),
+            "move" => return self.advance_move(clock, arguments),
+            "removeHost" => {
+                self.retire_by_kit(clock, device_id(&arguments["id"])?, &self.own_kit(arguments)?)?;
+            }
+            "endMove" => self.account.relay = None,
+            "removeSignedOut" => self.remove_signed_out(clock, &self.own_kit(arguments)?)?,
             "promote" => self.promote(clock, &self.own_kit(arguments)?)?,
             "remove" => self.remove_device(clock, arguments)?,
             _ => return Err(invalid()),
@@ -97,6 +125,7 @@ impl Replica {
         Ok(json!({
             "identity": self.identity().to_string(),
             "hosts": self.hosts().iter().map(ToString::to_string).collect::<Json>(),
+            "signedOut": self.signed_out().iter().map(|it| it.0.to_string()).collect::<Json>(),
             "hosted": self.is_hosted(),
             "admin": self.is_admin(),
             "hasKit": self.account.kit.is_some(),
@@ -151,6 +180,10 @@ impl Replica {
     fn run_command(&mut self, clock: &mut Clock<'_>, command: Command) -> Result<(), ApiError> {
         self.submit(clock, |ticket| Input::Command(ticket, command))
     }
+}
+
+fn device_id(json: &Json) -> Result<DeviceId, ApiError> {
+    text(json)?.parse().map_err(|_| invalid())
 }
 
 fn parse_kit(arguments: &Json) -> Result<RecoveryKit, ApiError> {

@@ -5,8 +5,8 @@ use crate::replica::{Clock, Replica};
 use rhizome_api::ApiError;
 use rhizome_block::decode;
 use rhizome_channel::{
-    ADDRESS_STREAM, Addresses, Answered, Called, Channel, Dialling, PRESENCE_STREAM, REACH_STREAM,
-    SESSION_STREAM, is_websocket, server_name,
+    ADDRESS_STREAM, Addresses, Answered, Called, Channel, Dialling, HOSTS_STREAM, PRESENCE_STREAM,
+    REACH_STREAM, SESSION_STREAM, is_websocket, server_name,
 };
 use rhizome_engine::Work;
 use rhizome_identity::{ControlState, DeviceId};
@@ -232,6 +232,10 @@ impl Replica {
                 self.receive_presence(clock().now_ms, device, &frame);
                 return Ok(());
             }
+            Ok(Some((HOSTS_STREAM, frame))) => {
+                self.receive_hosts(&frame);
+                return Ok(());
+            }
             Ok(Some((RELAY_STREAM, frame))) => {
                 self.receive_relayed(clock, device, &frame);
                 return Ok(());
@@ -242,11 +246,16 @@ impl Replica {
         match message {
             Some(message) if !self.first_sync.admits(link, &message) => Ok(()),
             Some(message) => {
+                self.observe(device, &message);
                 self.transfers.receive(&message);
+                let is_control = matches!(message, Message::Control { .. });
                 let Some(message) = self.serve_from_store(device, message) else { return Ok(()) };
                 let may_acknowledge = matches!(message, Message::Hello(_) | Message::Kept { .. });
                 let pending = may_acknowledge.then(|| self.pending_attachments().ok());
                 self.work(clock, Work::Input(Input::PeerSaid(device, message)))?;
+                if is_control {
+                    self.dial_recorded_hosts();
+                }
                 // Only the index records acknowledgements, so it must be saved again.
                 if pending.is_some_and(|before| before != self.pending_attachments().ok()) {
                     self.saved.lacks_fields = true;
@@ -283,6 +292,7 @@ impl Replica {
         self.links.addresses =
             each.filter(|(_, at)| is_websocket(at)).take(ADDRESSES_MAX).collect();
         self.links.advertised.insert(*device, advertised);
+        self.note_quota(*device, told.full);
         self.spaces.invalidate();
     }
 

@@ -67,6 +67,9 @@ pub struct Standing {
     /// Whether this version is too old to apply further changes.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub outdated: bool,
+    /// Whether the host refuses new data, because the quota is used up.
+    #[serde(rename = "hostFull", skip_serializing_if = "std::ops::Not::not")]
+    pub host_full: bool,
 }
 
 /// One device of an identity. Alone, it orders what it writes by itself.
@@ -205,6 +208,7 @@ impl Replica {
             alarms: self.alarms,
             damaged: self.has_given_up || self.store.met_damage() || self.lacks_changes(),
             overruled: replica.is_overruled(),
+            host_full: self.has_full_host(),
             outdated: self.look(|replica, access| matches!(replica.is_outdated(access), Ok(true))),
         }
     }

@@ -57,7 +57,7 @@ impl Releases {
         batch: &mut Batch,
         release: Release,
     ) -> Result<(), CommandError> {
-        if !members.may_sign_releases(&members.device()) {
+        if !may_sign(members, &members.device(), &release) {
             return Err(CommandError::NoAdmin);
         }
         self.stage_release(batch, release.sign(keys.signing()));
@@ -121,7 +121,8 @@ impl Releases {
 
     /// The checkpoint that replaces the forgotten history.
     pub(crate) fn retained_checkpoint(&self, members: &Membership) -> Option<Cid> {
-        let forgetting = self.valid_releases(members).filter(|(_, one)| one.forgets);
+        let forgetting =
+            self.valid_releases(members).filter(|(_, one)| one.forgets && one.checkpoint.is_some());
         forgetting.max_by_key(|(_, one)| one.seen).and_then(|(_, one)| one.checkpoint)
     }
 
@@ -147,8 +148,17 @@ impl Releases {
         bytes: &[u8],
         effects: &mut Vec<Effect>,
     ) {
+        // The host accepted it while its author was live, and may have deleted the sets since.
+        let is_relayed = |release: &Release, author| {
+            release.is_of_attachments()
+                && members.was_owners_browser(author)
+                && members.is_cloud_peer(&from)
+                && members.is_browser(&members.device())
+        };
         match Release::read(bytes) {
-            Ok((_, author)) if members.may_sign_releases(&author) => {
+            Ok((release, author))
+                if may_sign(members, &author, &release) || is_relayed(&release, &author) =>
+            {
                 let cid = Cid::of(Codec::DagCbor, bytes);
                 self.stage_release(batch, Block { cid, bytes: bytes.to_vec() });
             }
@@ -169,9 +179,21 @@ impl Releases {
     }
 }
 
-/// Removing the author, or voiding the position in a reform, cancels a release.
+fn may_sign(members: &Membership, author: &DeviceId, release: &Release) -> bool {
+    match release.is_of_attachments() {
+        true => members.may_release_attachments(author),
+        false => members.may_sign_releases(author),
+    }
+}
+
+/// Removing the author, or voiding the position in a reform, cancels a release. One of attachments
+/// outlasts its author, or signing out would make the members upload them again.
 fn is_valid(members: &Membership, release: &Summary) -> bool {
-    members.may_sign_releases(&release.author) && !members.is_fenced(&release.seen)
+    let has_author = match release.is_of_attachments() {
+        true => members.was_owners_browser(&release.author),
+        false => members.may_sign_releases(&release.author),
+    };
+    has_author && !members.is_fenced(&release.seen)
 }
 
 pub(crate) fn request_releases(io: &mut Io, from: DeviceId, announced: &[Cid]) -> Result<()> {

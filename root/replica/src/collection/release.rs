@@ -25,7 +25,7 @@ kind! {
 /// Data that a checkpoint, or the expiry of file versions, has made unnecessary.
 #[derive(Clone, Debug, Eq, PartialEq, Serialize, Deserialize)]
 pub struct Release {
-    /// The manifest of the retained checkpoint. `None` if and only if it releases `files`.
+    /// The manifest of the retained checkpoint. `None` if it releases only `files` or attachments.
     pub checkpoint: Option<Cid>,
     /// The position of that checkpoint, or one at which the file versions had expired.
     pub seen: ChainPosition,
@@ -52,6 +52,7 @@ pub struct ExpiredFiles {
 fn known_version<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u8, D::Error> {
     match u64::deserialize(deserializer)? {
         2 => Ok(2),
+        3 => Ok(3),
         other => Version::<1>::deserialize(other.into_deserializer()).map(|_| 1),
     }
 }
@@ -105,7 +106,8 @@ impl Release {
             && v == release.version()
             && match &release.files {
                 Some(_) => release.checkpoint.is_none() && !release.forgets,
-                None => release.checkpoint.is_some(),
+                None if v == 3 => release.forgets && release.base.is_none(),
+                None => true,
             };
         if !is_consistent || bytes.len() > BLOCK_BYTES_MAX || release.sets.len() > RELEASE_SETS_MAX
         {
@@ -116,7 +118,16 @@ impl Release {
         Ok((release, author))
     }
 
+    /// Whether it names attachments and leaves the history, so that it needs no checkpoint.
+    pub(crate) const fn is_of_attachments(&self) -> bool {
+        self.version() == 3
+    }
+
     const fn version(&self) -> u8 {
-        if self.files.is_some() { 2 } else { 1 }
+        match (&self.checkpoint, &self.files) {
+            (_, Some(_)) => 2,
+            (Some(_), None) => 1,
+            (None, None) => 3,
+        }
     }
 }

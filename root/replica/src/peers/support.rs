@@ -48,6 +48,10 @@ pub enum Feature {
     AdminBrowsers,
     /// Deleted folders, whose versions expire without their files leaving any disk.
     FolderDeletion,
+    /// Releases of version 3, with which an owner's browser frees the attachments of a space.
+    AttachmentRelease,
+    /// More requests per member and day than [`rhizome_identity::EARLIER_REQUESTS_MAX`].
+    MoreRequests,
 }
 
 impl Feature {
@@ -56,7 +60,7 @@ impl Feature {
         match self {
             Self::ManifestTree | Self::Release | Self::Fold2 => 1,
             Self::FileSets | Self::WriteRules | Self::AdminBrowsers => 2,
-            Self::FolderDeletion => 3,
+            Self::FolderDeletion | Self::AttachmentRelease | Self::MoreRequests => 3,
         }
     }
 }

@@ -105,6 +105,12 @@ impl Replica {
         if self.releases.is_released(&self.members, &block.cid)
             && self.peers.supports(&device, crate::peers::support::Feature::Release)
         {
+            if self.releases.names_as_attachment(&block.cid)
+                && !self.peers.supports(&device, Feature::AttachmentRelease)
+            {
+                // The peer cannot read the release, and would stop offering its other sets.
+                io.send(device, Message::Kept { pins: vec![block.cid] });
+            }
             return Ok(());
         }
         if self.keys.can_read() && manifest.purpose == PinPurpose::Snapshot {

@@ -13,8 +13,8 @@ use rhizome_block::Gather;
 use rhizome_cluster::{Candidate, VoterPolicy, plan_stable_voters};
 use rhizome_identity::{
     Capability, ChangeVoters, ControlBody, ControlError, ControlRecord, Device, DeviceId, Dormant,
-    LogHead, Policy, RecoveryKit, Reform, Removal, RevokeDevice, RevokeReason, SpaceChange,
-    SpaceRule,
+    EARLIER_REQUESTS_MAX, LogHead, Policy, RecoveryKit, Reform, Removal, RevokeDevice,
+    RevokeReason, SpaceChange, SpaceRule,
 };
 use serde_bytes::ByteBuf;
 use std::collections::BTreeSet;
@@ -527,7 +527,12 @@ impl Replica {
                 space.check_key(&request.key(), tick.now_ms)?;
                 return Err(SpaceRule::StaleEpoch.into());
             }
-            SpaceCommand::Submit(request) => SpaceChange::Request(request),
+            SpaceCommand::Submit(request) => {
+                if self.has_earlier_request_limit() {
+                    space.check_rate(&request, tick.now_ms, EARLIER_REQUESTS_MAX)?;
+                }
+                SpaceChange::Request(request)
+            }
             _ if !state.is_custodian(&self.device()) => return Err(SpaceRule::NotOwner.into()),
             SpaceCommand::Invite { key, role, uses, expires_ms } => {
                 let secret = members.current_secret(keys, None)?;

@@ -1,5 +1,6 @@
 //! Spaces: the set-up that their tests share.
 
+mod browsers;
 mod formats;
 mod hostile;
 mod membership;

@@ -110,6 +110,7 @@ impl Replica {
                 let kit = unhex(&arguments["encryptedKit"])?.into();
                 Request::AddPasskey { id: id()?.into(), kit, label: label.into() }
             }
+            "usage" => Request::Usage,
             "listPasskeys" => Request::ListPasskeys,
             "removePasskey" => Request::RemovePasskey { id: id()?.into() },
             "fetchKit" => Request::FetchKit { id: id()?.into() },
@@ -149,6 +150,9 @@ impl Replica {
                     json!({ "id": hex(&id[..]), "name": name, "created": created_ms })
                 };
                 passkeys.iter().map(describe).collect()
+            }
+            (Request::Usage, Response::Usage { used_bytes, quota_bytes, full }) => {
+                json!({ "usedBytes": used_bytes, "quotaBytes": quota_bytes, "full": full })
             }
             (Request::FetchKit { .. }, Response::Kit(kit)) => hex(&kit),
             (

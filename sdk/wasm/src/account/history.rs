@@ -5,8 +5,11 @@ use crate::replica::{Clock, Replica, refused};
 use crate::spaces::Outcome;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;
-use rhizome_engine::{Cut, EngineError, device_name, release_history_of};
-use rhizome_replica::{Command, Feature, JournalBase, KnownSets, Manifest, PruneObstacle};
+use rhizome_engine::{Cut, EngineError, device_name, release_attachments, release_history_of};
+use rhizome_replica::{
+    Command, Feature, JournalBase, KnownSets, Manifest, PinPurpose, PruneObstacle,
+    RELEASE_SETS_MAX, Release, ReleaseObstacle,
+};
 use serde_json::{Value as Json, json};
 use std::collections::BTreeSet;
 
@@ -87,6 +90,62 @@ impl Replica {
         Ok(before.saturating_sub(self.stored_bytes()).into())
     }
 
+    /// Releases the attachments of a space that no document refers to, and returns their number, or
+    /// null while it waits for the host. With `isLast`, it skips the sets that it cannot list.
+    pub(super) fn release_attachments(
+        &mut self,
+        clock: &mut Clock<'_>,
+        arguments: &Json,
+    ) -> Outcome {
+        self.be_certain(clock)?;
+        let refusal = |obstacle: ReleaseObstacle| match obstacle {
+            ReleaseObstacle::NotAdmin => {
+                let message = "an owner of this space has a pod, which must free its quota";
+                ApiError::new(Problem::PRECONDITION, message)
+                    .hint("on that pod: rhizome snapshot prune --forget-history --space SPACE")
+            }
+            ReleaseObstacle::Unsupported(_) => {
+                ApiError::new(Problem::PEER_VERSION, "the host is too old to free a space's quota")
+                    .hint("ask its operator to update it")
+            }
+            other => ApiError::from_error(Problem::PRECONDITION, &other),
+        };
+        self.engine.replica().may_release_attachments().map_err(refusal)?;
+        let (sets, is_fetching) = self.all_sets(arguments["resend"] == true)?;
+        if is_fetching && arguments["isLast"] != true || !self.engine.replica().has_applied_all() {
+            return Ok(Json::Null);
+        }
+        if self.standing().damaged {
+            return Err(refusal(ReleaseObstacle::Unreadable));
+        }
+        self.verify_index(clock)?;
+        let releases = self.look(|replica, access| release_attachments(replica, access, sets));
+        let mut count = 0;
+        for release in releases.map_err(unreadable)?.map_err(refusal)? {
+            count += release.sets.len() as u64;
+            self.run_command(clock, Command::Release(Box::new(release)))?;
+        }
+        Ok(count.into())
+    }
+
+    /// Releases the checkpoints before this device's newest, or each sign-in would use more quota.
+    /// Returns `false` while the host's manifests are in flight.
+    pub(super) fn release_checkpoints(&mut self, clock: &mut Clock<'_>) -> Result<bool, ApiError> {
+        let Some((own, Manifest { seen, .. })) = self.own_checkpoint()? else { return Ok(true) };
+        let (known, is_fetching) = self.all_sets(false)?;
+        let replica = self.engine.replica();
+        let earlier = known.iter().filter(|(cid, (set, _))| {
+            set.purpose == PinPurpose::Snapshot && set.seen.i < seen.i && !replica.is_released(cid)
+        });
+        let sets: Vec<Cid> = earlier.map(|(cid, _)| *cid).take(RELEASE_SETS_MAX).collect();
+        if !is_fetching && !sets.is_empty() {
+            let (checkpoint, base, files) = (Some(own), None, None);
+            let release = Release { checkpoint, seen, sets, forgets: false, base, files };
+            self.run_command(clock, Command::Release(Box::new(release)))?;
+        }
+        Ok(!is_fetching)
+    }
+
     /// The sets stored here or on the host, and whether manifests of the latter are in flight. A
     /// browser stores only the attachments that it has uploaded itself.
     fn all_sets(&mut self, resend: bool) -> Result<(KnownSets, bool), ApiError> {
@@ -107,7 +166,7 @@ impl Replica {
         self.connected_host().map(sets).unwrap_or_default()
     }
 
-    fn own_checkpoint(&self) -> Result<Option<(Cid, Manifest)>, ApiError> {
+    pub(super) fn own_checkpoint(&self) -> Result<Option<(Cid, Manifest)>, ApiError> {
         let all = self.look(rhizome_replica::Replica::checkpoints).map_err(unreadable)?;
         Ok(all.into_iter().rfind(|(_, manifest)| manifest.author == self.device()))
     }

@@ -12,17 +12,21 @@ use serde_json::Value as Json;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
+/// How long upkeep waits for the host's manifests.
+const TIDY_MS: u64 = 15_000;
+
 /// The last counted day, and the absences by device id.
 type Absences = (u64, Vec<(String, Absence)>);
 
 impl Replica {
     pub(super) fn needs_upkeep(&self) -> bool {
-        self.is_dormant() || self.is_admin() && !self.hosts().is_empty()
+        self.is_dormant() || self.has_stale_notice() || self.is_admin() && !self.hosts().is_empty()
     }
 
     /// Does the next thing that is due. Returns whether nothing is left.
     pub(super) fn upkeep(&mut self, clock: &mut Clock<'_>) -> Result<bool, ApiError> {
-        if !self.needs_upkeep() {
+        self.withdraw_notice(clock)?;
+        if !self.needs_upkeep() || self.account.is_signing_out {
             return Ok(true);
         }
         // A record that is written out of sync would fork the control log.
@@ -37,10 +41,31 @@ impl Replica {
         if !self.is_hosted() {
             return self.hand_over_vote(clock).map(|()| false);
         }
-        let is_needed = self.look(rhizome_replica::Replica::lacks_trusted_checkpoint);
-        if is_needed.map_err(unreadable)? && replica.all_support(Feature::AdminBrowsers) {
-            return self.publish_checkpoint(clock);
+        if self.retire_next(clock)? {
+            return Ok(false);
         }
+        // A browser that has signed out is retired once it has disconnected.
+        Ok(self.replace_checkpoint(clock)? && !self.signed_out().iter().any(|it| it.1))
+    }
+
+    /// Replaces a checkpoint that lost its trust with its author, if new devices need one. Returns
+    /// whether nothing is left to do.
+    fn replace_checkpoint(&mut self, clock: &mut Clock<'_>) -> Result<bool, ApiError> {
+        let is_needed = self.look(|replica, access| {
+            Ok(replica.all_support(Feature::AdminBrowsers)
+                && replica.lacks_trusted_checkpoint(access)?
+                && replica.may_strand_new_devices(access)?)
+        });
+        if is_needed.map_err(unreadable)? {
+            if !self.publish_checkpoint(clock)? {
+                return Ok(false);
+            }
+            self.account.tidies_until_ms = clock().now_ms + TIDY_MS;
+        }
+        if clock().now_ms < self.account.tidies_until_ms && !self.release_checkpoints(clock)? {
+            return Ok(false);
+        }
+        self.account.tidies_until_ms = 0;
         Ok(true)
     }
 

@@ -1,9 +1,10 @@
 //! [`SpacePlatform`] for JavaScript, which stores replicas and opens sockets on request. The
 //! requests are listed in `sdk/js/src/spaces/replica/host.js`.
 
-use super::{connection, hex};
+use super::{connection, hex, unhex};
 use crate::browser::Browser;
 use rhizome_api::binding::Binding;
+use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, Problem, Secret};
 use rhizome_block::{Block, Cid, Gather};
 use rhizome_channel::is_websocket;
@@ -16,6 +17,7 @@ use rhizome_identity::{
     ControlLog, DeviceId, DeviceKeys, Genesis, IdentityId, KeyFile, SigningKeys,
 };
 use rhizome_replica::PinSet;
+use rhizome_space::contact::Handle;
 use rhizome_space::keyring::{self, Entry};
 use rhizome_space::proposal::InboxRequest;
 use rhizome_space::{Person, Response, binding};
@@ -352,6 +354,38 @@ impl SpacePlatform for BrowserSpaces {
         request: InboxRequest,
     ) -> Pending<'a, Response> {
         now(as_browser(space).with(|it, _| it.serve_inbox(it.device(), request)).flatten())
+    }
+
+    fn request_handle<'a>(
+        &'a self,
+        handle: &'a Handle,
+        letter: Option<Vec<u8>>,
+        bytes_max: usize,
+    ) -> Pending<'a, (u16, Vec<u8>)> {
+        Box::pin(async move {
+            let body = letter.as_deref().map(hex);
+            let fields = json!({ "url": handle.url(), "body": body, "bytesMax": bytes_max as u64 });
+            let response = self.request("fetch", self.identity.id(), fields).await?;
+            let unreachable = || {
+                let message = format!("cannot reach the server of {handle}");
+                ApiError::new(Problem::PEER_UNREACHABLE, message)
+                    .hint("check the handle and the connection; the server may need an update")
+            };
+            let status = response["status"].as_u64().ok_or_else(unreachable)?;
+            Ok((status as u16, unhex(&response["body"])?))
+        })
+    }
+
+    fn advice<'a>(
+        &'a self,
+        _: &'a Membership,
+        space: &'a dyn Platform,
+    ) -> Pending<'a, Vec<Finding>> {
+        let full = || {
+            let detail = "the space's quota on its host is used up".to_owned();
+            Finding::problem("space", detail, "an owner must delete attachments and free the quota")
+        };
+        now(as_browser(space).with(|it, _| Vec::from_iter(it.has_full_host().then(full))))
     }
 
     fn rescue_key(&self, _: &Membership, _: &Secret) -> Result<DeviceKeys, ApiError> {

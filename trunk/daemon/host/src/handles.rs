@@ -83,7 +83,7 @@ pub async fn respond(
     authorize(node, tenant, caller).await?;
     match request {
         InboxRequest::Claim(name, card) if card.is_valid() => {
-            crate::signup::require_invited(node, &tenant.home, "handles")?;
+            crate::signup::require_handles(node, &tenant.home)?;
             registry::claim(node, tenant, &name, &card).map(Response::Handle)
         }
         InboxRequest::Claim(..) => Err(refused("the contact key is invalid")),

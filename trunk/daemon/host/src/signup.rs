@@ -9,5 +9,5 @@ mod responder;
 mod tests;
 
 pub use account::require_invited;
-pub(crate) use account::{forget, lift_limits, spaces_max, trim_released_spaces};
+pub(crate) use account::{forget, lift_limits, require_handles, spaces_max, trim_released_spaces};
 pub use responder::Responder;

@@ -22,7 +22,7 @@ use rhizome_channel::{
     ADDRESS_STREAM, Called, Channel, LINK_NAME, LINK_STREAM, MESSAGE_BYTES_MAX, REACH_STREAM,
     SESSION_STREAM,
 };
-use rhizome_channel::{PRESENCE_STREAM, SPACE_PREFIX};
+use rhizome_channel::{HOSTS_STREAM, PRESENCE_STREAM, SPACE_PREFIX};
 use rhizome_enroll::linking::{self, Dialer};
 use rhizome_home::clock;
 use rhizome_identity::{DeviceId, SigningKeys};
@@ -32,6 +32,7 @@ use rhizome_node::identity::actor::Backlog;
 use rhizome_node::limits::{self, Metered};
 use rhizome_node::peers::connection::{Connection, SocketConnection};
 use rhizome_node::peers::handshakes::Handshakes;
+use rhizome_node::peers::other_hosts;
 use rhizome_node::peers::session::{self, FRAMES_AT_ONCE, OUTBOX_MAX};
 use rhizome_node::peers::{addresses, last_seen, presence};
 use rhizome_node::timing::Timing;
@@ -226,11 +227,13 @@ async fn carry(
     mut wire: Wire<'_>,
     (mut queue, backlog): (mpsc::Receiver<Message>, Option<Backlog>),
 ) -> Option<&'static str> {
-    let (mut told, mut telling) = (None, interval(TOLD));
+    let (mut told, mut telling) = (Told::default(), interval(TOLD));
     let (mut batch, mut keepalive) = (Vec::new(), interval(ASKED));
     keepalive.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut present = presence::Outbox::new(identity, device);
     let mut relay = relay::Relay::default();
+    // Before the session: a browser hangs up as soon as it learns that this host was removed.
+    told.send_hosts(identity, device, &mut wire).await?;
     loop {
         tokio::select! {
             biased;
@@ -251,13 +254,8 @@ async fn carry(
                 }
                 say_all(&mut wire, &mut batch)?;
             }
-            _ = telling.tick() => {
-                let now = addresses::told_addresses(node, identity, device).await;
-                if let Some(addresses) = now.as_ref().filter(|_| now != told) {
-                    wire.say(ADDRESS_STREAM, addresses)?;
-                }
-                told = now;
-            }
+            _ = telling.tick() => told.refresh(node, identity, device, &mut wire).await?,
+            () = line.asked_to_refresh() => told.refresh(node, identity, device, &mut wire).await?,
             () = present.ready(), if wire.is_idle() => {
                 for frame in present.take(identity).await {
                     wire.say(PRESENCE_STREAM, &frame)?;
@@ -274,6 +272,9 @@ async fn carry(
                 News::Frame(PRESENCE_STREAM, frame) => {
                     presence::receive(identity, device, frame).await;
                 }
+                News::Frame(HOSTS_STREAM, frame) => {
+                    other_hosts::receive_from_browser(identity, device, &frame).await;
+                }
                 News::Frame(RELAY_STREAM, frame) => {
                     relay.receive(node, identity, device, &frame).await;
                 }
@@ -282,6 +283,46 @@ async fn carry(
             // Last: who is called silent has said nothing that is still unread.
             _ = keepalive.tick() => wire.keep_alive()?,
         }
+    }
+}
+
+/// The addresses and host records that a browser has been sent.
+#[derive(Default)]
+struct Told {
+    addresses: Option<Vec<u8>>,
+    hosts: Vec<Vec<u8>>,
+}
+
+impl Told {
+    /// Sends what has changed.
+    async fn refresh(
+        &mut self,
+        node: &Node,
+        identity: &Identity,
+        device: DeviceId,
+        wire: &mut Wire<'_>,
+    ) -> Option<()> {
+        let now = addresses::told_addresses(node, identity, device).await;
+        if let Some(addresses) = now.as_ref().filter(|_| now != self.addresses) {
+            wire.say(ADDRESS_STREAM, addresses)?;
+        }
+        self.addresses = now;
+        self.send_hosts(identity, device, wire).await
+    }
+
+    async fn send_hosts(
+        &mut self,
+        identity: &Identity,
+        device: DeviceId,
+        wire: &mut Wire<'_>,
+    ) -> Option<()> {
+        let records = other_hosts::for_browser(identity, device).await;
+        let now = Vec::from_iter(records.iter().map(|record| record.to_vec()));
+        for record in now.iter().rev().filter(|record| !self.hosts.contains(record)) {
+            wire.say(HOSTS_STREAM, record)?;
+        }
+        self.hosts = now;
+        Some(())
     }
 }
 

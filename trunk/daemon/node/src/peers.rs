@@ -39,13 +39,14 @@ pub mod identity_name;
 pub mod inflow;
 pub mod lan;
 pub mod last_seen;
-mod other_hosts;
+pub mod other_hosts;
 pub mod presence;
 mod punch;
 mod run_verifier;
-pub mod sealed_record;
 pub mod session;
 mod side_streams;
+
+pub use rhizome_space::sealed_record;
 
 use crate::Node;
 use crate::identity::Identity;
@@ -54,6 +55,7 @@ use crate::identity::{membership, repair};
 use crate::limits;
 use crate::order::voters;
 use addresses::tell_all;
+use rhizome_channel::HOSTS_STREAM;
 use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_net::Incoming;
 use session::{NOT_OPENED, close, serve};
@@ -65,9 +67,6 @@ pub const ORDER_STREAM: u8 = 2;
 
 /// Kind of the stream on which one side sends the session's blocks.
 pub const BLOCKS_STREAM: u8 = 8;
-
-/// Kind of the stream on which devices leave with a host where the others are, and are told.
-const HOSTS_STREAM: u8 = 10;
 
 /// Answers whoever dials this process.
 pub async fn accept(node: Node) {

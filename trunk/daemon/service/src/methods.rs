@@ -113,13 +113,6 @@ fn register_documents(features: &mut Features) {
 
 fn register_spaces(features: &mut Features) {
     rhizome_node::add_methods! { features;
-        plain SpaceHandle => rhizome_sharing::contacts::handle;
-        plain SpaceSend => rhizome_sharing::contacts::send;
-        bare SpaceInbox => rhizome_sharing::contacts::inbox;
-        plain SpaceAccept => rhizome_sharing::contacts::accept;
-        plain SpaceDismiss => rhizome_sharing::contacts::dismiss;
-        plain SpaceFriend => rhizome_sharing::contacts::friend;
-        bare SpaceFriends => rhizome_sharing::contacts::friends;
         plain SpaceHost => rhizome_sharing::host;
         plain SpaceRescue => rhizome_sharing::rescue;
         plain SpaceReform => rhizome_sharing::reform;

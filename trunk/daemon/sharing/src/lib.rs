@@ -1,5 +1,5 @@
 //! Shared spaces in a pod. This crate is the platform for `rhizome_handlers::space`, and adds what
-//! only a pod does: answering other members, recovery, diagnosis and handles.
+//! only a pod does: answering other members, recovery and diagnosis.
 //!
 //! Each identity has a task that follows its keyring, and each membership has a task that keeps
 //! this device enrolled. A failure is recorded for that space only, and retried.
@@ -9,12 +9,12 @@
 mod access;
 pub mod binding;
 mod client;
-pub mod contacts;
 mod departed;
 mod diagnosis;
 mod folder;
 mod following;
 mod forwarding;
+mod handle_client;
 mod health;
 mod holdings;
 mod hosting;

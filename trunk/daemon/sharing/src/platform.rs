@@ -18,6 +18,7 @@ use rhizome_node::file_cache::{Exposure, Lease, await_blocks, fetch_files, local
 use rhizome_node::timing::Timing;
 use rhizome_node::{Identity, Node};
 use rhizome_replica::PinSet;
+use rhizome_space::contact::Handle;
 use rhizome_space::keyring::Entry;
 use rhizome_space::proposal::InboxRequest;
 use rhizome_space::{Person, Response};
@@ -257,6 +258,15 @@ impl SpacePlatform for Pod {
         request: InboxRequest,
     ) -> Pending<'a, Response> {
         Box::pin(inbox::serve(as_identity(space), space.device(), request))
+    }
+
+    fn request_handle<'a>(
+        &'a self,
+        handle: &'a Handle,
+        letter: Option<Vec<u8>>,
+        bytes_max: usize,
+    ) -> Pending<'a, (u16, Vec<u8>)> {
+        Box::pin(crate::handle_client::request(handle, letter, bytes_max))
     }
 
     fn rescue_key(&self, of: &space::Membership, words: &Secret) -> Result<DeviceKeys, ApiError> {

@@ -10,6 +10,7 @@ use rhizome_home::clock;
 use rhizome_node::{Identity, Node};
 use rhizome_space::Person;
 use rhizome_space::keyring::Entry;
+use rhizome_space::sign_out::{has_signed_out, other_browsers, retirement};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
@@ -44,11 +45,35 @@ pub(crate) async fn follow_keyring(node: Node, identity: Arc<Identity>) {
                     tracing::warn!(%error, "cannot restore a keyring entry");
                 }
             }
+            let is_waiting = retire_browsers(&*identity).await.unwrap_or_else(|error| {
+                tracing::warn!(%error, "cannot remove a browser that signed out");
+                false
+            });
             sleep(KEYRING_INTERVAL).await;
-            let _ = pulse.changed().await;
+            if !is_waiting {
+                let _ = pulse.changed().await;
+            }
         }
     };
     let _: Result<(), _> = identity.handle.while_open(following).await;
+}
+
+/// Retires the browsers that have signed out. Returns whether one of them is still connected: it
+/// may yet withdraw its notice.
+async fn retire_browsers(identity: &dyn rhizome_handlers::Platform) -> Result<bool, ApiError> {
+    let mut is_waiting = false;
+    for (device, is_connected) in identity.look(|it, _| other_browsers(it)).await? {
+        if !has_signed_out(identity.index(), &device) {
+            continue;
+        }
+        let tick = identity.tick();
+        if is_connected {
+            is_waiting = true;
+        } else if let Some(next) = identity.look(move |it, _| retirement(it, tick, device)).await? {
+            space::command(identity, next).await?;
+        }
+    }
+    Ok(is_waiting)
 }
 
 /// Puts back the entries of spaces on this disk: a crash or a stolen device may have lost them.

@@ -21,6 +21,9 @@ pub struct CreateSignupRequest {
     pub expires_in_s: Option<u32>,
     /// The domain of its tenants. The advertised name by default.
     pub domain: Option<String>,
+    /// Whether its accounts may claim handles under that domain.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub handles: bool,
 }
 
 /// A sign-up link.
@@ -48,6 +51,9 @@ pub struct Signup {
     /// Expiry time in Unix milliseconds, if any.
     #[serde(default)]
     pub expires_ms: Option<u64>,
+    /// Whether its accounts may claim handles.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub handles: bool,
 }
 
 /// The sign-up links, including expired and exhausted ones.

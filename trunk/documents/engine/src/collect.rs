@@ -29,7 +29,7 @@ pub use discard::{DiscardPlan, ScanPoint};
 pub use dormancy::{Absence, dormancy_candidates};
 pub use file_expiry::{FileExpiry, release_files};
 pub use file_scan::FILES_APP;
-pub use release::{release_checkpoints, release_history, release_history_of};
+pub use release::{release_attachments, release_checkpoints, release_history, release_history_of};
 pub use rescue::Rescuer;
 pub use retention::RetentionClock;
 

@@ -5,6 +5,7 @@
 //! [`register`] lists the handlers. Transports, grants and the audit log are the platform's job.
 
 pub mod conflict;
+pub mod contacts;
 mod context;
 pub mod data;
 pub mod deleted;

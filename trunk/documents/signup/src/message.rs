@@ -84,6 +84,8 @@ pub enum Request {
         /// The lookup id.
         id: PasskeyId,
     },
+    /// Reads the account's use of its quota. Needs the recovery key or a trusted device's key.
+    Usage,
 }
 
 /// The response to a [`Request`].
@@ -111,6 +113,15 @@ pub enum Response {
     Passkeys(Vec<Passkey>),
     /// To `FetchKit`: the encrypted kit.
     Kit(ByteBuf),
+    /// To `Usage`.
+    Usage {
+        /// The bytes that the account and its spaces use.
+        used_bytes: u64,
+        /// The limit, if there is one.
+        quota_bytes: Option<u64>,
+        /// Whether the host refuses new attachments, or is about to.
+        full: bool,
+    },
     /// To any other request.
     Done,
     /// The request failed.

@@ -188,6 +188,12 @@ impl Entry {
         self.keys.values().filter(|key| key.epoch == person.epoch).filter_map(MemberKey::open)
     }
 
+    /// Whether only browsers that signed out have left the identity since this key was made.
+    pub(crate) fn is_known_to_signed_out(&self, person: &Person, public: &DeviceId) -> bool {
+        let key = self.keys.get(&public.to_string());
+        key.is_some_and(|key| person.signed_out_epochs.contains(&key.epoch))
+    }
+
     /// Adds a member key.
     pub fn add_key(&mut self, person: &Person, keys: &DeviceKeys, created_ms: u64) {
         let (secret, epoch) = (HEXLOWER.encode(&*keys.to_bytes()), person.epoch.clone());

@@ -8,6 +8,7 @@ pub mod binding;
 pub mod contact;
 mod describe;
 pub mod error;
+pub mod hosts;
 pub mod inbox;
 pub mod keyring;
 mod link;
@@ -18,6 +19,8 @@ mod petition;
 mod presence;
 pub mod proposal;
 mod reconcile;
+pub mod sealed_record;
+pub mod sign_out;
 #[cfg(test)]
 mod tests;
 
@@ -27,7 +30,7 @@ pub use merge::plan_save;
 pub use message::{Request, Response};
 pub use petition::{Device, Intent, Petition};
 pub use presence::{PRESENCE_INTERVAL_MS, Presence};
-pub use reconcile::{Person, Step, plan};
+pub use reconcile::{Person, Step, plan, plan_eviction};
 pub use rhizome_request::KEYRING_APP;
 
 use rhizome_identity::DeviceKeys;

@@ -5,10 +5,17 @@
 use crate::keyring::Entry;
 use crate::{Intent, derive_keys};
 use rhizome_identity::{
-    ControlState, DeviceId, DeviceKeys, DeviceKind, PublicKeys, SealingPublic, SigningKeys,
+    ControlBody, ControlLog, ControlState, DeviceId, DeviceKeys, DeviceKind, MEMBER_DEVICES_MAX,
+    MemberId, PublicKeys, RevokeReason, SealingPublic, SigningKeys, SpaceState,
 };
 use rhizome_replica::Tick;
 use std::collections::BTreeSet;
+
+/// How long the rekey after a sign-out may wait: the default lifetime of an invite.
+const REKEY_DELAY_MS_MAX: u64 = 7 * 24 * 60 * 60 * 1000;
+
+/// After so many requests in a day, such a rekey leaves the remaining ones to enrollments.
+const SPARE_REQUESTS: u32 = 8;
 
 /// The member's own identity, as this device knows it.
 #[derive(Clone)]
@@ -22,6 +29,8 @@ pub struct Person {
     pub(crate) devices: BTreeSet<DeviceId>,
     pub(crate) recovery: SealingPublic,
     pub(crate) epoch: String,
+    /// The earlier epochs since which only browsers that signed out have been removed, recently.
+    pub(crate) signed_out_epochs: Vec<String>,
     pub(crate) defers_rekey: bool,
 }
 
@@ -42,8 +51,27 @@ impl Person {
             devices: live(true).collect(),
             recovery: identity.recovery_seal(),
             epoch: identity.epoch().id.record.to_string(),
+            signed_out_epochs: Vec::new(),
             defers_rekey: false,
         })
+    }
+
+    /// Takes the reasons for the identity's latest key rotations into account.
+    #[must_use]
+    pub fn with_sign_outs(mut self, identity: &ControlLog, now_ms: u64) -> Self {
+        let state = identity.state();
+        for (epoch, before) in state.epochs().rev().zip(state.epochs().rev().skip(1)) {
+            let Some(record) = identity.record(&epoch.id.record) else { break };
+            let ControlBody::RevokeDevice(removal) = record.body() else { break };
+            let kind = state.device(&removal.device).map(|it| it.certificate.body().kind);
+            if (removal.reason, kind) != (RevokeReason::Retired, Some(DeviceKind::Browser))
+                || now_ms.abs_diff(record.clock() >> 16) > REKEY_DELAY_MS_MAX
+            {
+                break;
+            }
+            self.signed_out_epochs.push(before.id.record.to_string());
+        }
+        self
     }
 
     /// Takes this device's connections within the identity into account.
@@ -95,7 +123,9 @@ pub fn plan(
     // Without the current key, the keyring is behind or a thief has replaced the key.
     let current = entry.key(&member?.key.signing)?;
     let is_fresh = entry.fresh_keys(person).any(|key| key.device_id() == current.device_id());
-    if is_fresh || person.defers_rekey {
+    let may_wait = entry.is_known_to_signed_out(person, &current.device_id())
+        && is_rekey_costly(state.space()?, entry.member(), tick.now_ms);
+    if is_fresh || may_wait || person.defers_rekey {
         return None;
     }
     let Some(new) = entry.fresh_keys(person).next() else {
@@ -104,4 +134,48 @@ pub fn plan(
     };
     let intent = Intent::Rekey { new: PublicKeys::of(&new), keep: entry.trusted_devices(person) };
     Some(Step::Rekey(Box::new((current, intent))))
+}
+
+/// Whether a rekey would close an open invite, or use a request that a sign-in may need.
+fn is_rekey_costly(space: &SpaceState, id: MemberId, now_ms: u64) -> bool {
+    let Some(member) = space.member(&id) else { return false };
+    let mut open = space.invites().filter(|it| it.is_open() && it.expires_ms > now_ms);
+    member.requests_on(now_ms) >= SPARE_REQUESTS
+        || open.any(|it| it.by == id || Some(it.key.signing) == member.invite)
+}
+
+/// Plans a rekey that makes room for one more device of a member who has the maximum.
+///
+/// It cuts off the devices that have left the identity or, if there are none, the first of the
+/// `idle` ones that is in the space. That device enrolls again if it returns. Save the returned
+/// entry first, because it has the new key.
+#[must_use]
+pub fn plan_eviction(
+    person: &Person,
+    entry: &Entry,
+    space: &SpaceState,
+    idle: &[DeviceId],
+    now_ms: u64,
+) -> Option<(Entry, Intent)> {
+    let live: Vec<DeviceId> = space.devices_of(entry.member()).collect();
+    if live.len() < MEMBER_DEVICES_MAX || person.defers_rekey {
+        return None;
+    }
+    let (mut holders, mut idle) = (person.devices.clone(), idle.iter());
+    let keep = loop {
+        let mut keep = entry.devices_of(&holders);
+        keep.retain(|device| live.contains(device));
+        if keep.len() < MEMBER_DEVICES_MAX {
+            break keep;
+        }
+        holders.remove(idle.next()?);
+    };
+    // Derived, so that repeating a failed attempt adds no further key.
+    let current = space.member(&entry.member())?.key.signing;
+    let new = derive_keys(&person.signing.secret(), &format!("member {current} {}", person.epoch));
+    let mut changed = entry.clone();
+    if entry.key(&new.device_id()).is_none() {
+        changed.add_key(person, &new, now_ms);
+    }
+    Some((changed, Intent::Rekey { new: PublicKeys::of(&new), keep }))
 }

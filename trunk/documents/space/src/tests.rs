@@ -39,6 +39,7 @@ fn person(own: &str, live: &[&str]) -> Person {
         devices: live.iter().map(|name| id(name)).collect(),
         recovery: RecoveryKit::from_entropy([3; 32]).sealing_public(),
         epoch: live.concat(),
+        signed_out_epochs: Vec::new(),
         defers_rekey: false,
     }
 }

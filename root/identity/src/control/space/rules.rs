@@ -27,7 +27,10 @@ pub const MEMBER_DEVICES_MAX: usize = 16;
 pub const INVITES_MAX: usize = 16;
 
 /// Number of requests per UTC day after which a member enrolls no more devices.
-pub const REQUESTS_MAX: u32 = 32;
+pub const REQUESTS_MAX: u32 = 128;
+
+/// [`REQUESTS_MAX`] in builds before support level 3, which reject the records beyond it.
+pub const EARLIER_REQUESTS_MAX: u32 = 32;
 
 /// Extra requests for rekeys, and again for the rescue key, so a thief cannot use up the remedy.
 const REQUESTS_RESERVED: u32 = 4;
@@ -47,6 +50,29 @@ pub(in crate::control) fn check(
     }
     record.verify(signed, &author.0).map_err(|source| ControlError::Signature { source })?;
     Rules { state, space, author, now_ms: record.clock() >> 16 }.body(record.body())
+}
+
+impl SpaceState {
+    /// Checks a request against a daily `limit`, such as [`REQUESTS_MAX`].
+    ///
+    /// # Errors
+    ///
+    /// Fails if its member has used up the limit, including the reserve for rekeys.
+    pub fn check_rate(
+        &self,
+        request: &SpaceRequest,
+        now_ms: u64,
+        limit: u32,
+    ) -> Result<(), SpaceRule> {
+        let Ok((id, member)) = self.signer(&request.key()) else { return Ok(()) };
+        let reserves = match request.body() {
+            RequestBody::Join { .. } | RequestBody::Leave => return Ok(()),
+            RequestBody::Enroll { .. } => 0,
+            RequestBody::Rekey { .. } => 1 + u32::from(request.key() == id.0),
+        };
+        let is_within = member.requests_on(now_ms) < limit + reserves * REQUESTS_RESERVED;
+        is_within.then_some(()).ok_or(SpaceRule::TooManyRequests)
+    }
 }
 
 fn require(holds: bool, rule: SpaceRule) -> Checked {
@@ -151,16 +177,15 @@ impl Rules<'_> {
             }
             RequestBody::Enroll { device } => {
                 let (id, member) = self.space.signer(&signer)?;
-                self.rate(member, REQUESTS_MAX)?;
+                self.space.check_rate(request, self.now_ms, REQUESTS_MAX)?;
                 let devices = self.space.devices_of(id).count();
                 require(devices < MEMBER_DEVICES_MAX, SpaceRule::TooManyDevices)?;
                 vec![self.new_device(device, member.key.signing)?]
             }
             RequestBody::Rekey { key, keep } => {
-                let (id, member) = self.space.signer(&signer)?;
+                let (id, _) = self.space.signer(&signer)?;
                 require(keep.len() <= SPACE_DEVICES_MAX, SpaceRule::Malformed)?;
-                let reserves = 1 + u32::from(signer == id.0);
-                self.rate(member, REQUESTS_MAX + reserves * REQUESTS_RESERVED)?;
+                self.space.check_rate(request, self.now_ms, REQUESTS_MAX)?;
                 self.cut_off(id, keep, by_owner_key)?;
                 vec![*key]
             }
@@ -176,10 +201,6 @@ impl Rules<'_> {
             }
         };
         self.new_keys(&new_keys, request.wraps().1)
-    }
-
-    fn rate(&self, member: &Member, limit: u32) -> Checked {
-        require(member.requests_after(self.now_ms).1 <= limit, SpaceRule::TooManyRequests)
     }
 
     /// A request may cut off the voter only if the record's author can then start a reform.

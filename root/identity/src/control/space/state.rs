@@ -97,6 +97,12 @@ impl Member {
         !self.removed && self.role == Role::Owner
     }
 
+    /// How many requests it has made on the UTC day of `now_ms`.
+    #[must_use]
+    pub const fn requests_on(&self, now_ms: u64) -> u32 {
+        self.requests_after(now_ms).1 - 1
+    }
+
     /// The value of `requests` after one more request.
     pub(super) const fn requests_after(&self, now_ms: u64) -> (u64, u32) {
         let day = now_ms / (24 * 60 * 60 * 1000);

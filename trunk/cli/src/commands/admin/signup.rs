@@ -44,6 +44,9 @@ pub(crate) struct CreateArgs {
     /// Domain of the accounts [default: the advertised name].
     #[arg(long, value_name = "NAME")]
     domain: Option<String>,
+    /// Let the accounts claim handles, such as ana@DOMAIN, to receive invites.
+    #[arg(long)]
+    handles: bool,
 }
 
 impl SignupCommand {
@@ -67,6 +70,7 @@ pub(super) async fn perform(command: SignupCommand, context: &Context) -> Result
                 per_address: args.per_address,
                 expires_in_s: args.expires,
                 domain: args.domain,
+                handles: args.handles,
             };
             let link = context.answer::<SignupCreate>(&request, render::signup::created).await?;
             context.say(&format!(

@@ -63,5 +63,6 @@ fn describe(node: &Node, link: Link) -> Signup {
         per_address: link.per_address,
         created_ms: link.created_ms,
         expires_ms: link.expires_ms,
+        handles: link.handles,
     }
 }

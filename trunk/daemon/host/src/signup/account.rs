@@ -4,9 +4,12 @@ use super::passkeys;
 use crate::{records, tenants};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::IdentityHome;
-use rhizome_node::Node;
+use rhizome_node::quota::{Quota, charged_bytes};
+use rhizome_node::{Identity, Node};
+use rhizome_signup::Response;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
+use tokio::task::block_in_place;
 
 /// Each hosted space costs memory and file descriptors, which the quota does not cover.
 const SPACES_MAX: usize = 16;
@@ -19,6 +22,9 @@ pub(super) struct Account {
     /// The salt of the offered device key, until hosting starts. That key may vote from then on,
     /// and must never be given an empty store again.
     pub(super) offer: Option<String>,
+    /// Whether its link allowed handles.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) handles: bool,
 }
 
 pub(super) fn key(tenant: &IdentityHome) -> String {
@@ -40,6 +46,29 @@ pub fn require_invited(node: &Node, tenant: &IdentityHome, feature: &str) -> Res
     }
     let message = format!("this host offers no {feature} to accounts from a sign-up link");
     Err(ApiError::new(Problem::NOT_PERMITTED, message))
+}
+
+/// Like [`require_invited`], but a sign-up link can allow handles.
+pub(crate) fn require_handles(node: &Node, tenant: &IdentityHome) -> Result<(), ApiError> {
+    match read(node, tenant)? {
+        Some(account) if account.handles => Ok(()),
+        _ => require_invited(node, tenant, "handles"),
+    }
+}
+
+/// The response to `Usage`. A space that had to refuse an upload counts as full too.
+pub(super) fn usage(node: &Node, tenant: &Identity) -> Response {
+    let is_full = |it: &Identity| it.quota.as_ref().is_some_and(Quota::is_full);
+    let is_space_full = |home: &IdentityHome| {
+        let open = home.genesis().ok().and_then(|it| node.find_open(&it.identity_id()));
+        open.is_some_and(|space| is_full(&space))
+    };
+    let (used_bytes, has_full_space) = block_in_place(|| {
+        (charged_bytes(&tenant.home), tenant.home.sponsored().iter().any(is_space_full))
+    });
+    let quota = tenant.quota.as_ref();
+    let full = is_full(tenant) || has_full_space || quota.is_some_and(|it| used_bytes > it.ample());
+    Response::Usage { used_bytes, quota_bytes: quota.map(Quota::bytes), full }
 }
 
 pub(crate) fn spaces_max(node: &Node, tenant: &IdentityHome) -> Result<usize, ApiError> {

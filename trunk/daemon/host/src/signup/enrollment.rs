@@ -52,11 +52,13 @@ impl<'a> Enrollment<'a> {
         let account = account::read(node, home)?;
         let device = match (self.hosted_keys().await?, &account) {
             (Some(keys), _) => keys.device_id(),
-            (None, Some(Account { link, offer: Some(salt) })) => self.create(link, salt).await?,
+            (None, Some(Account { link, offer: Some(salt), .. })) => {
+                self.create(link, salt).await?
+            }
             (None, _) => return Err(refused("this identity has not signed up")),
         };
-        if let Some(Account { link, offer: Some(_) }) = account {
-            let hosted = |_| Ok((Account { link: link.clone(), offer: None }, ()));
+        if let Some(Account { link, offer: Some(_), handles }) = account {
+            let hosted = |_| Ok((Account { link: link.clone(), offer: None, handles }, ()));
             records::update(node, &account::key(home), hosted)?;
         }
         let identity = node.open(home)?;
@@ -85,7 +87,7 @@ impl<'a> Enrollment<'a> {
 
     fn reserve(&self, code: &str, from: IpAddr) -> Result<DeviceKeys, ApiError> {
         let (node, store) = (self.node, &**self.node.records());
-        let link = links::find(store, |link| link.code == code)?.id;
+        let links::Link { id: link, handles, .. } = links::find(store, |link| link.code == code)?;
         if !account::read(node, &self.home)?.is_some_and(|it| it.link == link && it.offer.is_some())
         {
             let source = self.derive(&format!("source {link} {}", rhizome_net::subscriber(from)));
@@ -96,7 +98,7 @@ impl<'a> Enrollment<'a> {
             // The browser may have admitted the key that was offered for another link.
             let salt = old.and_then(|old| old.offer).unwrap_or_else(new_code);
             let keys = self.derive(&salt);
-            Ok((Account { link: link.clone(), offer: Some(salt) }, keys))
+            Ok((Account { link: link.clone(), offer: Some(salt), handles }, keys))
         })
     }
 

@@ -39,6 +39,8 @@ pub(crate) struct Link {
     pub(crate) per_address: u32,
     pub(crate) created_ms: u64,
     pub(crate) expires_ms: Option<u64>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) handles: bool,
     /// The uses within an hour of the latest one.
     recent: Vec<Use>,
 }
@@ -72,6 +74,7 @@ impl Link {
             per_address: within("the limit per address", per_address, PER_HOUR_MAX)?,
             created_ms: now_ms,
             expires_ms: request.expires_in_s.map(|seconds| now_ms + u64::from(seconds) * 1000),
+            handles: request.handles,
             recent: Vec::new(),
         })
     }

@@ -1,7 +1,7 @@
 //! The host's side of the account conversation: authorizes and dispatches each request.
 
 use super::enrollment::Enrollment;
-use super::passkeys;
+use super::{account, passkeys};
 use crate::admission::refused;
 use crate::recovery;
 use rhizome_api::ApiError;
@@ -79,6 +79,7 @@ impl Responder {
                 let tenant = self.open(Access::Admin).await?.home.folder_name();
                 passkeys::remove(node, &tenant, &id).map(done)
             }
+            Request::Usage => Ok(account::usage(node, &*self.open(Access::TrustedDevice).await?)),
             Request::FetchKit { id } => Ok(Response::Kit(passkeys::fetch_kit(node, &id)?.into())),
         }
     }

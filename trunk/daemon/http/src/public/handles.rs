@@ -5,6 +5,7 @@ use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::extract::{ConnectInfo, Path, State};
 use axum::http::{HeaderMap, StatusCode, header};
+use axum::middleware::map_response;
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use rhizome_api::Problem;
@@ -16,7 +17,13 @@ use std::time::Duration;
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) fn routes() -> Router<Node> {
-    Router::new().route(&format!("{WELL_KNOWN_PATH}{{name}}"), get(card).post(deliver))
+    let methods = get(card).post(deliver).layer(map_response(allow_any_origin));
+    Router::new().route(&format!("{WELL_KNOWN_PATH}{{name}}"), methods)
+}
+
+/// Cards are public and deliveries carry no credentials, so any page may read the responses.
+async fn allow_any_origin(response: Response) -> impl IntoResponse {
+    ([(header::ACCESS_CONTROL_ALLOW_ORIGIN, "*")], response)
 }
 
 async fn card(State(node): State<Node>, Path(name): Path<String>, headers: HeaderMap) -> Response {

@@ -204,7 +204,9 @@ impl Node {
         self.opened().values().find(|open| open.home.dir().as_os_str() == dir).cloned()
     }
 
-    fn find_open(&self, id: &IdentityId) -> Option<Arc<Identity>> {
+    /// The identity or space, if it is open.
+    #[must_use]
+    pub fn find_open(&self, id: &IdentityId) -> Option<Arc<Identity>> {
         self.opened().get(id).filter(|one| !one.handle.ask.is_closed()).cloned()
     }
 

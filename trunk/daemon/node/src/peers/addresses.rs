@@ -37,6 +37,7 @@ const RESOLVED_WITHIN: Duration = Duration::from_secs(3);
 
 /// Tells every connected device where devices are reached: there may be a new one.
 pub fn tell_all(node: &Node, identity: &Arc<Identity>) {
+    identity.refresh_browsers();
     for link in identity.pod_links() {
         node.tasks().spawn(tell_addresses(node.clone(), Arc::clone(identity), link));
     }

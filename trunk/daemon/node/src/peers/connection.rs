@@ -2,7 +2,8 @@
 
 use rhizome_api::net::NetPath;
 use rhizome_net::{Carrier, Link};
-use tokio::sync::watch;
+use std::sync::Arc;
+use tokio::sync::{Notify, watch};
 
 /// A connection. Cloning is cheap.
 #[derive(Clone)]
@@ -43,6 +44,13 @@ impl Connection {
         }
     }
 
+    /// Wakes [`SocketConnection::asked_to_refresh`], if it is a WebSocket.
+    pub(crate) fn refresh(&self) {
+        if let Self::Socket(line) = self {
+            line.1.notify_one();
+        }
+    }
+
     /// The link between pods, if it is one.
     pub fn link(&self) -> Option<&Link> {
         match self {
@@ -63,11 +71,11 @@ enum State {
 
 /// Ends a WebSocket from afar; whoever serves it hears that.
 #[derive(Clone)]
-pub struct SocketConnection(watch::Sender<State>);
+pub struct SocketConnection(watch::Sender<State>, Arc<Notify>);
 
 impl Default for SocketConnection {
     fn default() -> Self {
-        Self(watch::channel(State::Open).0)
+        Self(watch::channel(State::Open).0, Arc::default())
     }
 }
 
@@ -98,6 +106,11 @@ impl SocketConnection {
                 return "";
             }
         }
+    }
+
+    /// Resolves once the addresses or the quota state may have changed.
+    pub async fn asked_to_refresh(&self) {
+        self.1.notified().await;
     }
 
     /// For whoever serves it: it is over.

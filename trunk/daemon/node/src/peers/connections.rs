@@ -86,6 +86,11 @@ impl Identity {
     pub fn pod_links(&self) -> Vec<Link> {
         self.links().values().filter_map(|(_, connection)| connection.link().cloned()).collect()
     }
+
+    /// Has each browser's session send the addresses and the quota state, if they have changed.
+    pub(crate) fn refresh_browsers(&self) {
+        self.links().values().for_each(|(_, connection)| connection.refresh());
+    }
 }
 
 /// Readiness, for callers that send requests or draw conclusions from responses.

@@ -1,58 +1,44 @@
-//! Where the cloud peers of an identity are, sealed for its devices and for who has the words.
+//! The addresses of an identity's cloud peers, as this pod knows them.
 //!
-//! A backup says it, because a host that still runs has what came after that; and devices leave it
-//! for each other ([`super::other_hosts`]). Drawn in `docs/format/car.md`.
+//! Backups contain them, because a host that still runs has later data. Devices also leave them for
+//! each other ([`super::other_hosts`]).
 
-use super::sealed_record;
+pub use rhizome_space::hosts::{Hosts, HostsKind, open, seal};
+
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use rhizome_api::ApiError;
-use rhizome_block::{Block, kind};
 use rhizome_channel::is_websocket;
-use rhizome_replica::ReplicaKeys;
-use std::collections::BTreeMap;
 
-kind! {
-    /// Kind of the block that says it.
-    pub HostsKind = "hosts"
-}
-
-/// Addresses of each cloud peer, by the text of its id.
-pub type Hosts = BTreeMap<String, Vec<String>>;
-
-/// Where a pod reaches those who keep an encrypted copy. Browsers have addresses of their own.
+/// The addresses at which a pod reaches the cloud peers.
 pub async fn known(identity: &Identity) -> Result<Hosts, ApiError> {
-    let meta = identity.home.meta()?;
-    let facts = Facts::of(identity).await?;
-    let is_host = |device: &String| {
-        let member = device.parse().ok().and_then(|id| facts.members.get(&id));
-        member.is_some_and(|one| one.live && !one.trusted)
-    };
-    let mut hosts = meta.addresses;
-    hosts.retain(|device, addresses| {
+    let mut hosts = with_websockets(identity).await?;
+    hosts.retain(|_, addresses| {
         addresses.retain(|address| !is_websocket(address));
-        is_host(device) && !addresses.is_empty()
+        !addresses.is_empty()
     });
     Ok(hosts)
 }
 
-/// The block that says it. `None`: this device has no keys.
-pub fn seal(keys: &ReplicaKeys, hosts: &Hosts) -> Option<Block> {
-    sealed_record::seal(HostsKind, keys, hosts)
-}
-
-/// What such a block says; nothing if these keys do not open it.
-pub fn open(keys: &ReplicaKeys, block: &[u8]) -> Hosts {
-    sealed_record::open::<HostsKind, _>(keys, block).unwrap_or_default()
+/// The same, including the addresses for browsers.
+pub(super) async fn with_websockets(identity: &Identity) -> Result<Hosts, ApiError> {
+    let mut hosts = identity.home.meta()?.addresses;
+    let facts = Facts::of(identity).await?;
+    hosts.retain(|device, addresses| {
+        let member = device.parse().ok().and_then(|id| facts.members.get(&id));
+        member.is_some_and(|one| one.live && !one.trusted) && !addresses.is_empty()
+    });
+    Ok(hosts)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::sealed_record::Sealed;
     use super::*;
     use rhizome_block::{Version, decode, encode};
     use rhizome_fixture::check;
     use rhizome_identity::{DeviceKeys, SigningKeys};
+    use rhizome_replica::ReplicaKeys;
+    use rhizome_space::sealed_record::Sealed;
 
     #[test]
     fn a_block_of_version_1_reads_back_and_says_nothing_without_keys() {

@@ -11,18 +11,13 @@ use rhizome_block::{decode, encode};
 use rhizome_identity::{Device, DeviceId};
 use rhizome_net::{FrameReceiver, FrameSender, Link};
 use rhizome_replica::Replica;
+use rhizome_space::hosts::{RECORD_BYTES_MAX, RECORDS_MAX};
 use serde_bytes::ByteBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::Semaphore;
 
 /// The file in which a host keeps what was left with it: a list of blocks, the newest first.
 const LEFT: &str = "hosts";
-
-/// How many are kept. Devices that know the same leave the same bytes.
-const LEFT_MAX: usize = 8;
-
-/// How long each may be: it is kept beside any quota.
-const BLOCK_BYTES_MAX: usize = 8 << 10;
 
 /// The cloud peers that belong.
 pub(super) fn cloud_peers(replica: &Replica) -> Vec<DeviceId> {
@@ -54,7 +49,7 @@ async fn leave(identity: &Identity, link: &Link) {
     if all.len() < 2 {
         return;
     }
-    let Ok(known) = hosts::known(identity).await else { return };
+    let Ok(known) = hosts::with_websockets(identity).await else { return };
     let sealed = identity.handle.look(move |replica, _| hosts::seal(replica.keys(), &known));
     if let Ok(Some(block)) = sealed.await {
         send(link, &[block.bytes]).await;
@@ -79,9 +74,9 @@ pub(super) async fn hear(
 ) {
     let _turn = reading.acquire().await;
     let mut blocks = Vec::new();
-    while blocks.len() < LEFT_MAX
+    while blocks.len() < RECORDS_MAX
         && let Ok(Some(frame)) = receiver.receive().await
-        && frame.len() <= BLOCK_BYTES_MAX
+        && frame.len() <= RECORD_BYTES_MAX
     {
         blocks.push(ByteBuf::from(frame.to_vec()));
     }
@@ -92,9 +87,32 @@ pub(super) async fn hear(
     }
 }
 
+/// The records that a host sends to a connected browser.
+pub async fn for_browser(identity: &Identity, device: DeviceId) -> Vec<ByteBuf> {
+    let is_told = identity.handle.look(move |replica, _| {
+        let state = replica.control().state();
+        state.is_live(&device) && state.devices().filter(|(_, it)| !it.holds_keys()).count() > 1
+    });
+    if identity.hosted && is_told.await.unwrap_or(false) { left(identity) } else { Vec::new() }
+}
+
+/// Stores the record that a browser leaves with a host.
+pub async fn receive_from_browser(identity: &Identity, device: DeviceId, record: &[u8]) {
+    if identity.hosted
+        && record.len() <= RECORD_BYTES_MAX
+        && is_live(identity, device).await
+        && is_trusted(identity, device).await
+    {
+        hand_on(identity, device, Some(record.to_vec().into())).await;
+    }
+}
+
 /// Keeps a block, and tells who brought it all that was left; everybody, if it is news.
 async fn hand_on(identity: &Identity, from: DeviceId, block: Option<ByteBuf>) {
     let (left, is_news) = keep(identity, block);
+    if is_news {
+        identity.refresh_browsers();
+    }
     for link in identity.pod_links().into_iter().filter(|link| is_news || link.peer() == from) {
         if is_live(identity, link.peer()).await {
             let left = left.clone();
@@ -116,7 +134,7 @@ fn keep(identity: &Identity, block: Option<ByteBuf>) -> (Vec<ByteBuf>, bool) {
     let mut left = left(identity);
     let Some(block) = block.filter(|block| !left.contains(block)) else { return (left, false) };
     left.insert(0, block);
-    left.truncate(LEFT_MAX);
+    left.truncate(RECORDS_MAX);
     let bytes = encode(&left).expect("bytes have a DAG-CBOR form");
     if let Err(error) = identity.home.write_note(LEFT, &bytes) {
         tracing::warn!(%error, "cannot save the addresses of other hosts");

@@ -8,6 +8,7 @@ use rhizome_api::safety::PATHS_MAX;
 use rhizome_api::{ApiError, DeviceKind, Problem, word};
 use rhizome_enroll::add_host;
 use rhizome_enroll::move_host::{Transfer, connected};
+use rhizome_handlers::contacts::move_handle;
 use rhizome_home::addresses_of;
 use rhizome_identity::DeviceId;
 use rhizome_node::file_cache::corrupt_files;
@@ -45,7 +46,7 @@ pub async fn run(
     let (node, identity, addresses, progress) = (caller.node(), &identity, &addresses, &progress);
     let transfer = Transfer { node, identity, old: old.id, new, addresses, progress };
     let moving = async {
-        let moved = copy(caller, &transfer, &old, &request).await?;
+        let moved = copy(&transfer, &old, &request).await?;
         let _ = progress.send(PeerMoveEvent::Removing).await;
         let facts = hand_over(identity, old.id).await?;
         let (device, confirm) = (old.id.to_string(), Some(old.name.clone()));
@@ -122,7 +123,6 @@ async fn enroll(
 }
 
 async fn copy(
-    caller: &Caller,
     transfer: &Transfer<'_>,
     old: &Member,
     request: &PeerMoveRequest,
@@ -134,7 +134,8 @@ async fn copy(
     left_behind.extend(corrupt(transfer.node, transfer.identity, old).await?);
     let spaces = rhizome_sharing::move_spaces(transfer, force).await?;
     left_behind.extend(spaces.failures);
-    let handle = rhizome_sharing::contacts::move_handle(caller, transfer, force).await;
+    let platform = rhizome_sharing::platform(transfer.node, transfer.identity);
+    let handle = move_handle(platform, (transfer.old, transfer.new), force).await;
     let handle = handle.unwrap_or_else(|error| {
         left_behind.push(format!("your handle did not move: {}", error.message));
         None

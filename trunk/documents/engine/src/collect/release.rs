@@ -32,7 +32,7 @@ pub fn release_history_of(
     replica: &Replica,
     access: &Access<'_, '_>,
     checkpoint: Cid,
-    mut known: KnownSets,
+    known: KnownSets,
 ) -> Result<Result<Vec<Release>, ReleaseObstacle>, ReplicaError> {
     let local = replica.checkpoints(access)?.into_iter().find(|(cid, _)| *cid == checkpoint);
     let opened = local.and_then(|(_, manifest)| Checkpoint::open(replica.keys(), &manifest).ok());
@@ -40,16 +40,9 @@ pub fn release_history_of(
         return Ok(Err(ReleaseObstacle::Unreadable));
     };
     let seen = base.seen;
-    let found = references::since(replica, access, seen.i)?;
-    if found.is_incomplete {
+    let Some(sets) = unreferenced(replica, access, seen.i, known)? else {
         return Ok(Err(ReleaseObstacle::Unreadable));
-    }
-    // An attachment is stored before its document, so a newer one may still get a reference.
-    known.retain(|cid, (manifest, _)| {
-        let is_referenced = manifest.blocks.iter().any(|block| found.links.contains(block));
-        manifest.seen.i < seen.i && !is_referenced && !replica.is_released(cid)
-    });
-    let sets: Vec<Cid> = known.into_keys().collect();
+    };
     if sets.is_empty() && replica.forgotten_before() >= Some(seen) {
         return Ok(Ok(Vec::new()));
     }
@@ -65,6 +58,47 @@ pub fn release_history_of(
         files: None,
     };
     Ok(replica.may_release(access, &seen)?.map(|()| parts.map(release).collect()))
+}
+
+/// Releases the attachments in `known` to which only earlier versions refer, and keeps the history.
+/// This is for an owner's browser in a space, whose checkpoints other devices do not trust.
+///
+/// # Errors
+///
+/// The outer error means that the index or the journal cannot be read.
+pub fn release_attachments(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    mut known: KnownSets,
+) -> Result<Result<Vec<Release>, ReleaseObstacle>, ReplicaError> {
+    let seen = replica.applied();
+    known.retain(|_, (manifest, _)| references::is_ordinary(manifest));
+    let Some(sets) = unreferenced(replica, access, seen.i, known)? else {
+        return Ok(Err(ReleaseObstacle::Unreadable));
+    };
+    let release = |sets: &[Cid]| {
+        let (checkpoint, base, files) = (None, None, None);
+        Release { checkpoint, seen, sets: sets.to_vec(), forgets: true, base, files }
+    };
+    let releases = sets.chunks(RELEASE_SETS_MAX).map(release);
+    Ok(replica.may_release_attachments().map(|()| releases.collect()))
+}
+
+/// The unreleased sets that nothing at or after order index `i` refers to. `None` if unreadable
+/// data may do so.
+fn unreferenced(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    i: u64,
+    mut known: KnownSets,
+) -> Result<Option<Vec<Cid>>, ReplicaError> {
+    let found = references::since(replica, access, i)?;
+    // An attachment is stored before its document, so a newer one may still get a reference.
+    known.retain(|cid, (manifest, _)| {
+        let is_referenced = manifest.blocks.iter().any(|block| found.links.contains(block));
+        manifest.seen.i < i && !is_referenced && !replica.is_released(cid)
+    });
+    Ok((!found.is_incomplete).then(|| known.into_keys().collect()))
 }
 
 /// Releases the checkpoints before the newest two, once there are `count_min` of them. With a host,

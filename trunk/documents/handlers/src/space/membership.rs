@@ -241,7 +241,11 @@ impl dyn SpacePlatform + '_ {
 ///
 /// Fails if this device was removed from it.
 pub async fn person(identity: &dyn Platform) -> Result<Person, ApiError> {
-    let read = identity.look(|it, _| Person::of(it.control().state(), it.keys().signing()));
+    let now_ms = identity.tick().now_ms;
+    let read = identity.look(move |it, _| {
+        let person = Person::of(it.control().state(), it.keys().signing())?;
+        Some(person.with_sign_outs(it.control(), now_ms))
+    });
     read.await?.ok_or_else(|| error::command(&CommandError::Removed))
 }
 

@@ -10,6 +10,7 @@ use rhizome_block::{Block, Cid};
 use rhizome_files::BlobRef;
 use rhizome_identity::{ControlLog, DeviceId, DeviceKeys, Genesis, IdentityId, SigningKeys};
 use rhizome_replica::PinSet;
+use rhizome_space::contact::Handle;
 use rhizome_space::keyring::Entry;
 use rhizome_space::proposal::InboxRequest;
 use rhizome_space::{Person, Response};
@@ -185,6 +186,15 @@ pub trait SpacePlatform: Send + Sync {
         space: &'a dyn Platform,
         request: InboxRequest,
     ) -> Pending<'a, Response>;
+
+    /// Sends a GET to a handle's URL, or a POST of `letter`, and follows no redirect. Returns the
+    /// status and the body, which may be cut off after `bytes_max`.
+    fn request_handle<'a>(
+        &'a self,
+        handle: &'a Handle,
+        letter: Option<Vec<u8>>,
+        bytes_max: usize,
+    ) -> Pending<'a, (u16, Vec<u8>)>;
 
     /// The rescue key of a membership, given the words of the recovery kit.
     fn rescue_key(&self, of: &Membership, words: &Secret) -> Result<DeviceKeys, ApiError>;

@@ -3,11 +3,12 @@
 use super::Membership;
 use super::sync::race;
 use rhizome_api::{ApiError, Problem};
-use rhizome_identity::{ControlLog, DeviceKeys, Role};
+use rhizome_identity::{ControlLog, DeviceKeys, Role, SpaceRule};
 use rhizome_replica::{Command, Replica, SpaceCommand};
 use rhizome_request::api_error::with_causes;
 use rhizome_space::keyring::Entry;
-use rhizome_space::{Device, Intent, Person, Step, describe, plan};
+use rhizome_space::sign_out::{has_signed_out, other_browsers};
+use rhizome_space::{Device, Intent, Person, Step, describe, error, plan, plan_eviction};
 use std::time::Duration;
 
 const RETRY_MIN: Duration = Duration::from_secs(1);
@@ -82,7 +83,10 @@ impl Membership {
                     if enrolled.as_ref().err().is_none_or(|it| it.id == Problem::PRECONDITION.id) {
                         *candidate = None;
                     }
-                    enrolled?;
+                    let is_full = enrolled == Err(error::rule(SpaceRule::TooManyDevices));
+                    if !(is_full && self.evict(&person, &entry).await?) {
+                        enrolled?;
+                    }
                 }
             }
         }
@@ -150,6 +154,40 @@ impl Membership {
         let message = "the space refused this device: you were removed, or your key was replaced; \
                        if its owner restored an older copy, join again with a new link";
         Err(ApiError::new(Problem::NOT_PERMITTED, message).hint("rhizome space rescue SPACE"))
+    }
+
+    /// Makes room for this device by cutting off one that signed out or is idle. Returns whether
+    /// there was one. A browser that was erased offline has told no device.
+    async fn evict(&self, person: &Person, entry: &Entry) -> Result<bool, ApiError> {
+        let identity = &*self.platform().identity();
+        // An outdated keyring lacks the newest devices, which the rekey would cut off too.
+        if !self.soon(identity, Replica::is_current).await {
+            return Ok(false);
+        }
+        if self.entry()? != *entry {
+            return Ok(true);
+        }
+        let (mut idle, mut absent) = (Vec::new(), Vec::new());
+        for (device, is_connected) in identity.look(|it, _| other_browsers(it)).await? {
+            if has_signed_out(identity.index(), &device) {
+                idle.push(device);
+            } else if !is_connected {
+                absent.push(device);
+            }
+        }
+        idle.append(&mut absent);
+        for key in entry.keys() {
+            let log = match self.petition(&key, &Intent::Read).await {
+                Err(error) if error.id == Problem::NOT_PERMITTED.id => continue,
+                log => log?,
+            };
+            let (space, now_ms) = (log.state().space(), identity.tick().now_ms);
+            let plan = space.and_then(|space| plan_eviction(person, entry, space, &idle, now_ms));
+            let Some((changed, rekey)) = plan else { break };
+            self.save(&changed, Some(entry)).await?;
+            return self.petition(&key, &rekey).await.map(|_| true);
+        }
+        Ok(false)
     }
 
     /// Submits a rekey. An owner records it on this device, because the voter may be the lost one.

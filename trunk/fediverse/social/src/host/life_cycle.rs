@@ -19,6 +19,7 @@ pub(super) fn address_for(node: &Node, tenant: &Identity) -> Result<Address, Api
     if let Some(account) = Account::of_tenant(node, &tenant.id())? {
         return Ok(account.address);
     }
+    rhizome_host::signup::require_invited(node, &tenant.home, "fediverse accounts")?;
     let (all, domain) = (directory::recent(node)?, domains::of_tenant(node, &tenant.home));
     let Some(domain) = domain.filter(|domain| all.serves(node, domain)) else {
         return Err(unmet("the host does not offer fediverse accounts on your domain")

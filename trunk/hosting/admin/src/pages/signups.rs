@@ -41,6 +41,7 @@ async fn submit(page: &Page) -> Result<Done, ApiError> {
                 per_address: form.positive("per_address")?,
                 expires_in_s: form.positive("days")?.map(|days| days.saturating_mul(86_400)),
                 domain: form.optional("domain"),
+                handles: form.get("handles") == "yes",
             };
             page.call::<SignupCreate>(request).await?;
             Ok(Done::new("Created the link. It is the first in the list."))

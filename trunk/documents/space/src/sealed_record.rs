@@ -5,12 +5,16 @@ use rhizome_replica::ReplicaKeys;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+/// The stored form of a record of kind `K`.
 #[derive(Debug, Deserialize, Serialize)]
-pub(super) struct Sealed<K> {
-    pub(super) k: K,
-    pub(super) v: Version<1>,
+pub struct Sealed<K> {
+    /// Its kind.
+    pub k: K,
+    /// Its version.
+    pub v: Version<1>,
+    /// The encrypted value.
     #[serde(with = "serde_bytes")]
-    pub(super) sealed: Vec<u8>,
+    pub sealed: Vec<u8>,
 }
 
 /// Encrypts deterministically. Returns `None` if this device has no keys.
@@ -20,6 +24,7 @@ pub fn seal(kind: impl Serialize, keys: &ReplicaKeys, value: &impl Serialize) ->
 }
 
 /// Returns `None` unless the block has the kind `K` and `keys` decrypt it.
+#[must_use]
 pub fn open<K, T>(keys: &ReplicaKeys, block: &[u8]) -> Option<T>
 where
     K: DeserializeOwned + Serialize,

@@ -1,9 +1,10 @@
-//! Handles, invites by handle, and friends. Only the pod's owner can call these methods.
+//! Handles, invites by handle, and friends. A pod's apps cannot call these methods.
 
 mod book;
 mod directory;
 
-use crate::access::spaces;
+use crate::Context;
+use crate::space::{Freshness, SpacePlatform, Spaces};
 use book::Book;
 use rhizome_api::contact::{
     AcceptRequest, DismissRequest, Friend, FriendRequest, FriendsAnswer, HandleAnswer,
@@ -14,14 +15,13 @@ use rhizome_api::space::{
     UninviteRequest,
 };
 use rhizome_api::{ApiError, Empty, Problem, Secret};
-use rhizome_enroll::move_host::Transfer;
-use rhizome_home::clock;
-use rhizome_node::Caller;
+use rhizome_identity::DeviceId;
 use rhizome_space::contact::{Card, Handle, Letter};
 use rhizome_space::error::select;
 use rhizome_space::inbox::{InboxRequest, Item};
 use rhizome_space::keyring::free_name;
 use rhizome_space::{Request, Response};
+use std::sync::Arc;
 
 /// As long as an inbox keeps the request.
 const FRIEND_REQUEST_S: u64 = 30 * 24 * 60 * 60;
@@ -31,8 +31,11 @@ const FRIEND_REQUEST_S: u64 = 30 * 24 * 60 * 60;
 /// # Errors
 ///
 /// Fails if the name is invalid or taken, or the cloud peer is unreachable or has no HTTPS address.
-pub async fn handle(caller: &Caller, request: HandleRequest) -> Result<HandleAnswer, ApiError> {
-    let mut book = Book::open(caller)?;
+pub async fn handle(
+    context: &dyn Context,
+    request: HandleRequest,
+) -> Result<HandleAnswer, ApiError> {
+    let mut book = Book::open(context.spaces()?)?;
     if request.remove {
         match book.connect().await?.call(&Request::Inbox(InboxRequest::Unclaim)).await? {
             Response::Done => book.profile.handle = None,
@@ -56,12 +59,12 @@ pub async fn handle(caller: &Caller, request: HandleRequest) -> Result<HandleAns
 ///
 /// Fails if the new peer refuses the name, or if the inbox is not empty and `force` is off.
 pub async fn move_handle(
-    caller: &Caller,
-    transfer: &Transfer<'_>,
+    platform: Arc<dyn SpacePlatform>,
+    (old, new): (DeviceId, DeviceId),
     force: bool,
 ) -> Result<Option<String>, ApiError> {
-    let (mut book, new) = (Book::open(caller)?, Some(transfer.new.to_string()));
-    if book.profile.handle.is_some() && book.profile.host == Some(transfer.old.to_string()) {
+    let (mut book, new) = (Book::open(platform)?, Some(new.to_string()));
+    if book.profile.handle.is_some() && book.profile.host == Some(old.to_string()) {
         if !force && !letters(&book).await?.is_empty() {
             let message = "its inbox has invites to accept or dismiss; see rhizome space inbox";
             return Err(ApiError::new(Problem::MOVE_INCOMPLETE, message));
@@ -83,10 +86,10 @@ pub async fn move_handle(
 /// # Errors
 ///
 /// Fails if the handle is unknown or has a new key, or its inbox is full. No invite stays open.
-pub async fn send(caller: &Caller, request: SendRequest) -> Result<InviteAnswer, ApiError> {
-    let (book, to) = (Book::open(caller)?, request.to.parse()?);
+pub async fn send(context: &dyn Context, request: SendRequest) -> Result<InviteAnswer, ApiError> {
+    let (book, to) = (Book::open(context.spaces()?)?, request.to.parse()?);
     let card = book.resolve(&to, request.trust_new_key).await?;
-    post(caller, &book, (&to, &card), request.invite, false).await
+    post(context, &book, (&to, &card), request.invite, false).await
 }
 
 /// Lists the inbox. Senders are not contacted, so they do not learn that it was read.
@@ -94,8 +97,8 @@ pub async fn send(caller: &Caller, request: SendRequest) -> Result<InviteAnswer,
 /// # Errors
 ///
 /// Fails if the identity has no handle or its cloud peer is unreachable.
-pub async fn inbox(caller: &Caller) -> Result<InboxAnswer, ApiError> {
-    let letters = letters(&Book::open(caller)?).await?;
+pub async fn inbox(context: &dyn Context) -> Result<InboxAnswer, ApiError> {
+    let letters = letters(&Book::open(context.spaces()?)?).await?;
     Ok(InboxAnswer { items: letters.into_iter().map(|(item, _)| item).collect() })
 }
 
@@ -104,8 +107,8 @@ pub async fn inbox(caller: &Caller) -> Result<InboxAnswer, ApiError> {
 /// # Errors
 ///
 /// Fails if the sender's key does not match, or as joining does.
-pub async fn accept(caller: &Caller, request: AcceptRequest) -> Result<SpaceInfo, ApiError> {
-    let book = Book::open(caller)?;
+pub async fn accept(context: &dyn Context, request: AcceptRequest) -> Result<SpaceInfo, ApiError> {
+    let book = Book::open(context.spaces()?)?;
     let letters = letters(&book).await?;
     let (item, letter) = find(&letters, &request.id)?;
     let sender = letter.sender();
@@ -117,8 +120,8 @@ pub async fn accept(caller: &Caller, request: AcceptRequest) -> Result<SpaceInfo
     }
     let friend = sender.filter(|_| letter.friend);
     let (link, name) = (Secret(letter.link.to_url(None)), friend.as_ref().map(Handle::to_string));
-    let space =
-        spaces(caller)?.join(JoinRequest { link, member_name: request.member_name, name }).await?;
+    let member_name = request.member_name.or_else(|| book.member_name());
+    let space = Spaces::of(context)?.join(JoinRequest { link, member_name, name }).await?;
     // Posts for one friend must not go to a larger group that the sender named instead.
     if let Some(friend) = friend.filter(|_| space.members.len() == 2) {
         book.befriend(&friend, &space.id).await?;
@@ -132,8 +135,8 @@ pub async fn accept(caller: &Caller, request: AcceptRequest) -> Result<SpaceInfo
 /// # Errors
 ///
 /// Fails if no item matches or the cloud peer is unreachable.
-pub async fn dismiss(caller: &Caller, request: DismissRequest) -> Result<Empty, ApiError> {
-    let book = Book::open(caller)?;
+pub async fn dismiss(context: &dyn Context, request: DismissRequest) -> Result<Empty, ApiError> {
+    let book = Book::open(context.spaces()?)?;
     let id = find(&letters(&book).await?, &request.id)?.0.id.clone();
     read(&book, vec![id]).await.map(|_| Empty {})
 }
@@ -143,39 +146,40 @@ pub async fn dismiss(caller: &Caller, request: DismissRequest) -> Result<Empty, 
 /// # Errors
 ///
 /// Fails if the identity has no handle, or as [`send`] and [`accept`] do.
-pub async fn friend(caller: &Caller, request: FriendRequest) -> Result<Friend, ApiError> {
-    let (book, to): (_, Handle) = (Book::open(caller)?, request.handle.parse()?);
+pub async fn friend(context: &dyn Context, request: FriendRequest) -> Result<Friend, ApiError> {
+    let (book, to): (_, Handle) = (Book::open(context.spaces()?)?, request.handle.parse()?);
     if own_handle(&book)? == to {
         return Err(ApiError::new(Problem::INVALID, format!("{to} is your own handle")));
     }
     let (card, handle) = (book.resolve(&to, request.trust_new_key).await?, to.to_string());
-    let known = friends(caller).await?.friends.into_iter().find(|friend| friend.handle == handle);
+    let known = friends(context).await?.friends.into_iter().find(|friend| friend.handle == handle);
     if let Some(friend) = known.clone().filter(|friend| friend.accepted) {
         return Ok(friend);
     }
     let is_theirs =
         |item: &InboxItem| item.friend && item.verified && item.from == Some(to.to_string());
-    if let Some(InboxItem { id, .. }) = inbox(caller).await?.items.into_iter().rfind(is_theirs) {
-        let space = accept(caller, AcceptRequest { id, ..AcceptRequest::default() }).await?;
+    if let Some(InboxItem { id, .. }) = inbox(context).await?.items.into_iter().rfind(is_theirs) {
+        let space = accept(context, AcceptRequest { id, ..AcceptRequest::default() }).await?;
         return Ok(Friend { handle, accepted: space.members.len() == 2, space: space.id });
     }
     let SpaceInfo { id: space, invites, .. } = match known {
-        Some(Friend { space, .. }) => spaces(caller)?.show(SpaceRequest { space }).await?,
+        Some(Friend { space, .. }) => Spaces::of(context)?.show(SpaceRequest { space }).await?,
         None => {
-            let name =
-                free_name(&crate::keyring::read(caller.node(), &*caller.person()?)?, &handle)?;
-            spaces(caller)?.create(CreateRequest { name, ..CreateRequest::default() }).await?
+            let name = free_name(&book.platform.entries(Freshness::Current)?, &handle)?;
+            let request =
+                CreateRequest { name, member_name: book.member_name(), ..Default::default() };
+            Spaces::of(context)?.create(request).await?
         }
     };
     book.befriend(&to, &space).await?;
     for earlier in invites {
-        spaces(caller)?
+        Spaces::of(context)?
             .uninvite(UninviteRequest { space: space.clone(), invite: earlier.id })
             .await?;
     }
     let expires_in_s = Some(FRIEND_REQUEST_S);
     let invite = InviteRequest { space: space.clone(), expires_in_s, ..InviteRequest::default() };
-    post(caller, &book, (&to, &card), invite, true).await?;
+    post(context, &book, (&to, &card), invite, true).await?;
     Ok(Friend { handle, space, accepted: false })
 }
 
@@ -184,12 +188,14 @@ pub async fn friend(caller: &Caller, request: FriendRequest) -> Result<Friend, A
 /// # Errors
 ///
 /// Fails if the keyring cannot be read.
-pub async fn friends(caller: &Caller) -> Result<FriendsAnswer, ApiError> {
-    let spaces = spaces(caller)?.list(Empty {}).await?.spaces;
-    let friends = Book::open(caller)?.friends()?.into_iter().filter_map(|(handle, space)| {
-        let info = spaces.iter().find(|it| it.id == space && it.state != SpaceState::Removed)?;
-        Some(Friend { handle, space, accepted: info.members.len() > 1 })
-    });
+pub async fn friends(context: &dyn Context) -> Result<FriendsAnswer, ApiError> {
+    let spaces = Spaces::of(context)?.list(Empty {}).await?.spaces;
+    let friends =
+        Book::open(context.spaces()?)?.friends()?.into_iter().filter_map(|(handle, space)| {
+            let info =
+                spaces.iter().find(|it| it.id == space && it.state != SpaceState::Removed)?;
+            Some(Friend { handle, space, accepted: info.members.len() > 1 })
+        });
     Ok(FriendsAnswer { friends: friends.collect() })
 }
 
@@ -197,7 +203,8 @@ async fn claim(book: &mut Book, name: String, new_key: bool) -> Result<(), ApiEr
     let mut host = book.connect().await?;
     if new_key || book.profile.keys().next().is_none() {
         // Stored before it is published, so that every letter can be opened.
-        book.profile.add_key(&clock::random());
+        let entropy = book.entropy();
+        book.profile.add_key(&entropy);
         book.save_profile().await?;
     }
     let card = Card::of(&book.profile.keys().next().expect("a key was just added"));
@@ -216,21 +223,21 @@ fn own_handle(book: &Book) -> Result<Handle, ApiError> {
 }
 
 async fn post(
-    caller: &Caller,
+    context: &dyn Context,
     book: &Book,
     (to, card): (&Handle, &Card),
     request: InviteRequest,
     friend: bool,
 ) -> Result<InviteAnswer, ApiError> {
     let space = request.space.clone();
-    let answer = spaces(caller)?.invite(request).await?;
+    let answer = Spaces::of(context)?.invite(request).await?;
     let link = answer.link.expose().parse()?;
-    let delivered = match Letter::seal(link, friend, &book.profile, card, &clock::random()) {
-        Some(letter) => directory::deliver(to, letter).await,
+    let delivered = match Letter::seal(link, friend, &book.profile, card, &book.entropy()) {
+        Some(letter) => directory::deliver(&*book.platform, to, letter).await,
         None => Err(directory::invalid(to)),
     };
     if delivered.is_err() {
-        spaces(caller)?
+        Spaces::of(context)?
             .uninvite(UninviteRequest { space, invite: answer.invite.id.clone() })
             .await?;
     }
@@ -260,7 +267,7 @@ async fn letters(book: &Book) -> Result<Vec<(InboxItem, Letter)>, ApiError> {
     }
     // If the published key is unknown here, this device's keyring is behind.
     if !junk.is_empty()
-        && let Ok(published) = directory::resolve(&own_handle(book)?).await
+        && let Ok(published) = directory::resolve(&*book.platform, &own_handle(book)?).await
         && book.profile.keys().any(|keys| Card::of(&keys) == published)
     {
         read(book, junk).await?;
