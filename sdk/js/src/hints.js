@@ -8,6 +8,8 @@ const STEPS = [
   [/^peer add/, 'sign up with account.signUp(), or link a pod that has a cloud peer'],
   [/^space leave.*--force/, 'space.leave({ force: true })'],
   [/^space leave/, 'space.leave()'],
+  [/^space handle/, 'account.claimHandle(name)'],
+  [/^space inbox/, 'account.inbox()'],
   [/^space list/, 'spaces.list()'],
   [/^space show/, 'space.info()'],
   [/^space role/, "space.setRole(member, 'owner')"],

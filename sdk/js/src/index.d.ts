@@ -98,6 +98,8 @@ export interface Status {
   overruled?: true;
   /** Present if this version of the SDK is too old to apply further changes. */
   outdated?: true;
+  /** Present while the host refuses new attachments, or all writes, because the quota is used up. */
+  hostFull?: true;
 }
 
 export class Rhizome {

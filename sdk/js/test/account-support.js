@@ -1,6 +1,8 @@
 // What the tests of accounts share.
 
+import { Rhizome } from '../src/index.js';
 import { NativePod } from './native.js';
+import { until } from './support/wait.js';
 
 /** A host, and a function that creates sign-up links there. */
 export async function signupHost(t) {
@@ -9,6 +11,29 @@ export async function signupHost(t) {
   const tenants = async () => (await host.ask('admin.tenant.list', {})).tenants;
   return { host, newLink, tenants };
 }
+
+/** Resolves with the opened pod, which the test's end closes. */
+export async function closing(t, opening) {
+  const pod = await opening;
+  t.after(() => pod.close());
+  return pod;
+}
+
+/** An account with a confirmed kit, in memory or in `folder`. */
+export async function newAccount(t, link, folder) {
+  const pod = await closing(t, Rhizome.open(folder));
+  const kit = await pod.account.kit();
+  await pod.account.signUp(link);
+  await pod.account.confirmKit(kit);
+  return { pod, kit, signIn: (as, folder) => closing(t, Rhizome.signIn(folder, { link, kit, as })) };
+}
+
+/** Waits until the host has all changes and attachments of a pod or a space. */
+export const uploaded = (replica) => until('the host has everything', async () => {
+  return (await replica.status()).settled && (await replica.pendingAttachments()) === 0;
+});
+
+export const bytesOf = async (replica, file) => Buffer.from(await (await replica.downloadAttachment(file)).arrayBuffer());
 
 /** Runs both sides of linking as the user would, and resolves with the result of `join`. */
 export async function linkDevice(link, join, type = (digits) => digits) {

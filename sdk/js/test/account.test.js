@@ -11,7 +11,7 @@ import { step, untilSynced } from '../src/account/steps.js';
 import { Upkeep } from '../src/account/upkeep.js';
 import { seal } from '../src/disks/sealed.js';
 import { Rhizome } from '../src/index.js';
-import { linkDevice, signupHost } from './account-support.js';
+import { closing, linkDevice, signupHost } from './account-support.js';
 import { emptyFolder } from './browser/build.js';
 import { NativePod, program, skip } from './native.js';
 import { APP, dataOf, eventually } from './spaces-support.js';
@@ -22,12 +22,6 @@ const PLAN = { body: 'Rome' };
 const plan = (pod) => pod.connect(APP).doc('notes/plan');
 const planOf = (pod) => dataOf(pod.connect(APP));
 const ownId = async (pod) => (await pod.account.devices()).find((device) => device.this).id;
-
-async function closing(t, opening) {
-  const pod = await opening;
-  t.after(() => pod.close());
-  return pod;
-}
 
 /** An account with a document and a confirmed kit. */
 async function signedUp(t, limits) {

@@ -7,8 +7,12 @@ import { call, knownHosts, parseLink } from './host.js';
 import { wordsOf } from './passkeys.js';
 import { step, until, untilCaughtUp, untilStored, untilSynced } from './steps.js';
 
+export { exportArchive as export } from './export.js';
+export { accept, claimHandle, dismiss, handle, inbox, invite, releaseHandle } from './handles.js';
 export { link } from './link.js';
+export { move } from './move.js';
 export { addPasskey, passkeys, removePasskey } from './passkeys.js';
+export { freeQuota, usage } from './quota.js';
 export { signIn } from './sign-in.js';
 
 /** How long other devices get to attest a new checkpoint. */
@@ -41,7 +45,11 @@ export async function confirmKit(pod, words) {
 }
 
 /** @param {OpenPod} pod */
-export const devices = async (pod) => (await pod.ask('replica.overview', '{}')).devices;
+export async function devices(pod) {
+  /** @type {[{ devices: { id: string }[] }, { signedOut: string[] }]} */
+  const [{ devices }, { signedOut }] = [await pod.ask('replica.overview', '{}'), await step(pod, 'status')];
+  return devices.map((device) => (signedOut.includes(device.id) ? { ...device, signedOut: true } : device));
+}
 
 /** @param {OpenPod} pod @param {string} id @param {Kit} [kit] */
 export async function remove(pod, id, kit) {

@@ -1,3 +1,5 @@
+import type { InviteOptions, Space } from '../spaces/index.js';
+
 /** The 24 recovery words, or `'passkey'` to get them with one of the user's passkeys. */
 export type Kit = string | readonly string[];
 
@@ -21,6 +23,52 @@ export interface AccountDevice {
   /** Whether it can decrypt the data. A host cannot. */
   trusted: boolean;
   connected: boolean;
+  /** Present if it has signed out, and the next sign-in will remove it. */
+  signedOut?: true;
+}
+
+export interface Usage {
+  /** What the host stores for the account and for the spaces that it created. */
+  usedBytes: number;
+  /** Absent if there is no limit. */
+  quotaBytes?: number;
+  /** Whether the host refuses new attachments. They stay on this device until there is room. */
+  full: boolean;
+}
+
+export interface Handle {
+  /** Such as `ana@example.org`. */
+  handle: string;
+  /** The fingerprint of the contact key, which other people pin at their first contact. */
+  key: string;
+}
+
+export interface ReceivedInvite {
+  id: string;
+  /** The handle that the sender claims, if they have one. */
+  from?: string;
+  /** Whether that handle's pinned key signed it. `accept` verifies a new sender. */
+  verified: boolean;
+  /** The sender's name for the space. */
+  name: string;
+  received: Date;
+}
+
+export interface ExportOptions {
+  /**
+   * Accepts an incomplete export, for example offline. It gets one sentence for each part that is
+   * missing, and the archive lists them in `MISSING.txt`.
+   */
+  onMissing?(message: string): void;
+  signal?: AbortSignal;
+}
+
+export interface MoveOptions {
+  /** `left` counts the changes and attachments that remain, in `space` or else in the private data. */
+  onProgress?(progress: { space?: string; left: number }): void;
+  /** Gives up a handle that cannot move, and the invites in its inbox. */
+  force?: boolean;
+  signal?: AbortSignal;
 }
 
 export interface LinkOptions {
@@ -76,4 +124,38 @@ export interface Account {
   passkeys(): Promise<Passkey[]>;
   /** Deletes a passkey's copy of the words from the host. Needs an admin device. */
   removePasskey(id: string): Promise<void>;
+  /** Asks the host how much of the quota is used. */
+  usage(): Promise<Usage>;
+  /**
+   * Has the host delete the attachments that no current document refers to, whoever uploaded them,
+   * in one space (by name or id) or in all that the user owns. Resolves with their number. Earlier
+   * versions lose them for good, and so does a reference inside a string or on a device that has not
+   * synced. Needs an admin device. For private attachments, call `forgetHistory()`.
+   */
+  freeQuota(space?: string): Promise<number>;
+  /**
+   * Streams an unencrypted ZIP archive of all documents, attachments, folders and spaces. If any
+   * part is unavailable, the call rejects or the stream errors, unless `onMissing` is given.
+   */
+  export(options?: ExportOptions): Promise<ReadableStream<Uint8Array>>;
+  /**
+   * Moves the account, its spaces, attachments and passkeys to the host of a sign-up link. The old
+   * host is removed only once the new one has everything. Repeat it after an interruption.
+   */
+  move(link: string, kit: Kit, options?: MoveOptions): Promise<{ warnings: string[] }>;
+  /** The user's handle, if they have one. */
+  handle(): Promise<Handle | undefined>;
+  /** Claims `name` at the host, in place of any earlier name. The sign-up link must allow handles. */
+  claimHandle(name: string, options?: { newKey?: boolean }): Promise<Handle>;
+  releaseHandle(): Promise<void>;
+  /**
+   * Looks a handle up, and delivers an invite for a space (by name or id) to its inbox. Rejects with
+   * `not-found` if it does not exist, and with `RZ-0503` if its key has changed.
+   */
+  invite(handle: string, space: string, options?: Pick<InviteOptions, 'role' | 'expiresInS'> & { trustNewKey?: boolean }): Promise<void>;
+  /** The invites that were sent to the user's handle, oldest first. */
+  inbox(): Promise<ReceivedInvite[]>;
+  /** Verifies the sender, joins the space and deletes the invite. */
+  accept(id: string, options?: { memberName?: string; trustNewKey?: boolean }): Promise<Space>;
+  dismiss(id: string): Promise<void>;
 }

@@ -5,7 +5,8 @@ import { during } from '../during.js';
 
 const METHODS = /** @type {const} */ ([
   'status', 'signUp', 'kit', 'confirmKit', 'link', 'devices', 'remove', 'promote',
-  'addPasskey', 'passkeys', 'removePasskey',
+  'addPasskey', 'passkeys', 'removePasskey', 'usage', 'freeQuota', 'export', 'move',
+  'handle', 'claimHandle', 'releaseHandle', 'invite', 'inbox', 'accept', 'dismiss',
 ]);
 
 export const loadAccount = () => import('./account.js');

@@ -7,7 +7,7 @@ import { Pod } from '../pod.js';
 import { fromHex } from '../spaces/replica/hex.js';
 import { call, parseLink } from './host.js';
 import { wordsOf } from './passkeys.js';
-import { untilCaughtUp } from './steps.js';
+import { step, untilCaughtUp } from './steps.js';
 
 /**
  * @param {SignInOptions} options
@@ -33,6 +33,10 @@ export async function signIn({ link, kit, as = 'Browser', merge }, open) {
     pod = await open({ enroll, merge });
     // An account whose documents have not arrived must not look empty.
     await untilCaughtUp(pod);
+    // Without the words, the rules may not allow it. A failure leaves them to the next sign-in.
+    await step(pod, 'removeSignedOut', { kit: words }).catch((error) => {
+      console.error('Rhizome: cannot remove the devices that signed out.', error);
+    });
     return pod;
   } catch (error) {
     await pod?.close();

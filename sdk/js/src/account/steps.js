@@ -1,6 +1,7 @@
 // Runs the steps of `sdk/wasm/src/account.rs`, from any tab, and waits between them.
 
 /** @import { OpenPod } from '../open-pod.js' */
+/** @typedef {Pick<OpenPod, 'ask' | 'status'>} Replica The identity's, or that of a space. */
 import { RhizomeError } from '../error.js';
 
 const POLL_MS = 100;
@@ -12,7 +13,7 @@ const CONFIRM_MS = 10_000;
 
 export const pause = () => new Promise((resolve) => setTimeout(resolve, POLL_MS));
 
-/** @param {OpenPod} pod @param {string} verb @param {object} fields */
+/** @param {Replica} pod @param {string} verb @param {object} fields */
 export const step = (pod, verb, fields = {}) => pod.ask(`account.${verb}`, JSON.stringify(fields));
 
 export function unreachable(message = 'cannot reach the host') {
@@ -22,7 +23,7 @@ export function unreachable(message = 'cannot reach the host') {
 
 /**
  * Polls until `check` returns neither `false` nor `null`, while the pod is in sync.
- * @template T @param {OpenPod} pod @param {string} what Completes "timed out waiting for".
+ * @template T @param {Replica} pod @param {string} what Completes "timed out waiting for".
  * @param {() => Promise<T | false | null>} check
  */
 export async function until(pod, what, check) {

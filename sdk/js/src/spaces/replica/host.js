@@ -3,6 +3,7 @@
 /** @import { LocalNetwork, Operation, Storage } from './types.js' */
 import { RhizomeError } from '../../error.js';
 import { Pod } from '../../pod.js';
+import { fetchBounded } from './fetch.js';
 import { fromHex } from './hex.js';
 import { PresenceTable } from './presence-table.js';
 import { PacketSocket } from './sockets.js';
@@ -78,6 +79,7 @@ export class SpaceHost {
       });
     }),
     exchange: ({ socket, packets }) => this.#sockets.get(socket)?.exchange(packets),
+    fetch: ({ url, body, bytesMax }, signal) => (this.#isOnline ? fetchBounded(url, body, bytesMax, signal) : {}),
     callLocal: ({ peer, caller, frame }) => (this.#isOnline ? this.#local?.call(peer, caller, frame) : undefined),
   };
 
