@@ -4,6 +4,7 @@
 /** @import { Account, SignInOptions } from '../../../sdk/js/src/account/index.js' */
 import { accountOf, loadAccount } from '../../../sdk/js/src/account/lazy.js';
 import { downloadAttachment, uploadAttachment } from '../../../sdk/js/src/attachments.js';
+import { announceSignOut, withdrawSignOut } from '../../../sdk/js/src/erase.js';
 import { RhizomeError } from '../../../sdk/js/src/error.js';
 import { OpenPod } from '../../../sdk/js/src/open-pod.js';
 import { erase, openSeat } from '../../../sdk/js/src/platform/browser.js';
@@ -226,11 +227,13 @@ export class Replica {
 
   /** Deletes the keys and documents, and ends other tabs. If that fails, the replica stays usable. */
   async erase() {
+    await announceSignOut(new OpenPod(this.#seat));
     await this.#seat.close();
     try {
       await erase(POD);
     } catch (error) {
       this.#seat = await open();
+      await withdrawSignOut(new OpenPod(this.#seat));
       throw error;
     }
     localStorage.removeItem(IDENTITY_NAME);

@@ -39,6 +39,12 @@ export function missingStep(status) {
   return hosted ? 'Save your recovery words' : 'Finish creating your account';
 }
 
+/**
+ * Whether a server refuses new files, for the private items or in a space.
+ * @param {Status} status
+ */
+export const isServerFull = (status) => [syncOf(status), ...syncOf(status).spaces.map(({ sync }) => sync)].some((it) => it?.hostFull);
+
 /** @param {Replica} replica */
 export function statusReader(replica) {
   const countConflicts = conflictCounter();
@@ -166,5 +172,6 @@ export function spaceWarning(space) {
   const [{ name, sync }, unsent] = [space, changesAndFiles(space.changes, space.attachments)];
   if (space.state === 'removed') return `You were removed from space ${name}. You can still read your copy.`;
   if (!sync) return spaceAlarm(space) ?? `Space ${name} is not available on this device.`;
+  if (sync.hostFull && !spaceAlarm(space)) return `Space ${name} is full. Its owner must delete files and free up space.`;
   return spaceAlarm(space) ?? (unsent && !sync.connected && `Space ${name} has ${unsent} saved only here.`);
 }

@@ -12,6 +12,7 @@ const TEXTS: Record<string, string> = {
   'RZ-0221': 'This sign-up link is used up. Ask for a new one.',
   'RZ-0223': 'The server is not the one that made this link. Ask for a new link.',
   'RZ-0224': 'This passkey does not belong to an account here. Use your recovery words.',
+  'RZ-0303': 'Your data does not fit on the new server. Ask its operator for more space.',
 };
 
 /** Drops the function name and the hint, which are for developers. */

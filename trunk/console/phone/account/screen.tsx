@@ -9,11 +9,11 @@ import { usePod, useStatus } from '../../app/hooks/pod.ts';
 import type { Context } from '../../app/types.js';
 import type { Replica } from '../replica.js';
 import { syncOf } from '../status.js';
-import { useAdminDialog } from './admin.tsx';
 import { Devices } from './devices.tsx';
 import { serverOf, useText } from './parts.tsx';
 import { Passkeys } from './passkeys.tsx';
 import { showSignIn, showSignUp } from './start.tsx';
+import { Storage } from './storage.tsx';
 import { RecoveryWords } from './words.tsx';
 
 type Props = { replica: Replica };
@@ -42,6 +42,7 @@ function AccountScreen({ replica }: Props) {
     <Page title="Account" subtitle={`An encrypted copy of your data is at ${server}.`}>
       <Devices account={account} />
       <Passkeys account={account} kit={kit} />
+      <Storage replica={replica} server={server} />
       <Details replica={replica} />
     </Page>
   );
@@ -59,37 +60,13 @@ const NoAccount = ({ replica }: Props) => (
 );
 
 function Details({ replica }: Props) {
-  const [context, openAsAdmin] = [usePod(), useAdminDialog(replica.account)];
+  const context = usePod();
   const rename = () =>
     openDialog(context, 'Change your name', (close) => <Rename replica={replica} close={close} />);
-  const free = () =>
-    openAsAdmin('Delete history?', (close) => {
-      const submit = () => replica.forgetHistory().then(close);
-      return (
-        <Form submit="Delete history" kind="danger" onSubmit={submit} onCancel={close}>
-          <p>
-            Earlier versions of your private items, and those you deleted, can no longer be
-            restored. Your current items stay.
-          </p>
-          <p>
-            An attached file is deleted too if an app mentions it only in text or in a summary, or
-            only on a device that has not synced. Let all your devices sync first.
-          </p>
-          <p>
-            The server and your other devices wait up to 14 days before deleting, or less if their
-            clock jumps ahead. Damage to the data on this device can become permanent. Save a copy
-            of anything important first.
-          </p>
-        </Form>
-      );
-    });
   return (
     <Card title="Details">
       <Row icon="person" title={replica.identityName} detail="Your name when you share from here">
         <Button icon="edit" label="Change your name" onClick={rename} />
-      </Row>
-      <Row icon="timeline" title="History" detail="Earlier versions use space on the server.">
-        <Button onClick={free}>Free up space</Button>
       </Row>
     </Card>
   );

@@ -13,6 +13,7 @@ import { card, notice, page, row } from '../../app/ui/blocks.js';
 import { button, formDialog } from '../../app/ui/controls.js';
 import { h } from '../../app/ui/dom.js';
 import { live } from '../../app/ui/live.js';
+import { ExportCard } from '../account/export.tsx';
 import { isCached } from '../install.js';
 import { relink, scanCode } from '../linking.js';
 import { requestPersistentStorage } from '../replica.js';
@@ -33,6 +34,7 @@ export function settings(context, replica) {
     card('This device', live(context, load, storageRows, 'status')),
     isGuest(context.monitor.status) ? guestCard() : relinkCard(),
     mount(context, createElement(OfflineCard, {})),
+    mount(context, createElement(ExportCard, { account: replica.account })),
     appearanceCard(),
     trustNotice(location.host),
     button('Erase this device', () => confirmErase(context, replica), { icon: 'trash' }),
@@ -88,7 +90,7 @@ async function confirmErase({ backend, monitor }, replica) {
     ),
     syncOf(monitor.status).removed
       ? notice('warn', 'Changes that did not sync before this device was removed will be lost.')
-      : h('p', `Afterwards, remove this device under ${own ? 'Account' : 'Devices on your computer'}.`),
+      : !connected && h('p', `Afterwards, remove this device under ${own ? 'Account' : 'Devices on your computer'}.`),
   ];
   const guestText = `You have no other device, so you lose your private items and unsent changes.
     You need a new invite to see shared items again.`;

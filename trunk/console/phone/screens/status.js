@@ -33,7 +33,7 @@ export const statusScreen = (context) =>
 
 /** @param {Status} status */
 function attentionCard(status) {
-  const { removed, overruled, spaces } = syncOf(status);
+  const { removed, overruled, spaces, hostFull } = syncOf(status);
   const step = missingStep(status);
   const items = [
     step && row('key', step, 'This takes two minutes.', linkButton('Continue', href('devices'))),
@@ -43,6 +43,7 @@ function attentionCard(status) {
     removed || overruled
       ? row('devices', 'This device is not linked', 'It keeps its data until you erase it in Settings.', button('Link again', relink))
       : installRow(),
+    hostFull && row('warn', 'Your server is full', 'New files stay on this device until you free up space.', linkButton('Review', href('devices'))),
     ...spaces.map((space) => {
       const warning = spaceWarning(space);
       return warning && row('spaces', space.name, warning, linkButton('Review', href('spaces', { id: space.id })));
