@@ -22,6 +22,7 @@ use request::Format;
 use rhizome_home::clock;
 use rhizome_ipfs::ipns::{Name, Record};
 use rhizome_ipfs::{Cid, Limits, Walk};
+use rhizome_site::compression::gzip_block;
 use std::sync::Arc;
 
 /// The identity CID of the empty block, which clients request as a health check.
@@ -61,13 +62,15 @@ pub async fn serve_content(
         let body = if request.format == Format::Car { PROBE_CAR } else { &[] };
         return Ok((content_type, body).into_response());
     };
-    let (roots, payload) = load(root, &request, &content).await.map_err(|mut rejection| {
+    let (roots, mut payload) = load(root, &request, &content).await.map_err(|mut rejection| {
         if request.only_if_cached && rejection.status == StatusCode::NOT_FOUND {
             rejection.status = StatusCode::PRECONDITION_FAILED;
         }
         rejection
     })?;
     let target = roots.last().unwrap_or(&root);
+    // Private blocks are encrypted, so they would not shrink.
+    let is_gzip = !content.is_private() && payload.compress(&parts.headers, *target).await;
     let (etag, extension) = match payload {
         Payload::Block(_) => (format!("\"{target}.raw\""), "bin"),
         Payload::Car(_) => (format!("\"{root}.car.{}\"", request.fingerprint()), "car"),
@@ -81,14 +84,17 @@ pub async fn serve_content(
         false => (StatusCode::OK, payload.into_body(&parts.method, &*content).await?),
     };
     let headers = [
-        (ETAG, etag),
+        (ETAG, if is_gzip { format!("W/{etag}") } else { etag }),
+        (VARY, "Accept, Accept-Encoding".to_owned()),
         (CACHE_CONTROL, caching.to_owned()),
         (CONTENT_DISPOSITION, request.disposition(&format!("{target}.{extension}"))),
     ];
     let roots = roots.iter().map(Cid::to_string).collect::<Vec<_>>().join(",");
     let location = [("x-ipfs-path", parts.uri.path()), ("x-ipfs-roots", &roots)];
     let negotiated = request.location(&parts.uri).map(|url| [(header::CONTENT_LOCATION, url)]);
-    Ok((status, content_type, headers, location, negotiated, body).into_response())
+    let has_coding = is_gzip && status == StatusCode::OK;
+    let coding = has_coding.then_some([(header::CONTENT_ENCODING, "gzip")]);
+    Ok((status, content_type, headers, location, negotiated, coding, body).into_response())
 }
 
 enum Payload {
@@ -97,6 +103,14 @@ enum Payload {
 }
 
 impl Payload {
+    /// Replaces a block with its gzip encoding if that suits the client. Returns whether it did.
+    async fn compress(&mut self, request: &HeaderMap, cid: Cid) -> bool {
+        let Self::Block(bytes) = self else { return false };
+        let Some(compressed) = gzip_block(request, cid, bytes).await else { return false };
+        *bytes = compressed;
+        true
+    }
+
     async fn into_body(self, method: &Method, content: &dyn Content) -> Result<Body, Rejection> {
         match self {
             // The router drops the body and keeps its length, if that is known.
@@ -186,8 +200,8 @@ pub async fn cors(request: Request, next: Next) -> Response {
         (header::ACCESS_CONTROL_EXPOSE_HEADERS, "*"),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
         (header::CONTENT_SECURITY_POLICY, "sandbox"),
-        (VARY, "Accept"),
     ];
+    response.headers_mut().entry(VARY).or_insert(HeaderValue::from_static("Accept"));
     response
         .headers_mut()
         .extend(headers.map(|(name, text)| (name, HeaderValue::from_static(text))));

@@ -5,6 +5,7 @@ pub(crate) mod address;
 pub mod admin;
 pub(crate) mod block_cache;
 pub mod catalog;
+pub mod compression;
 mod entry;
 pub(crate) mod origin;
 pub(crate) mod responder;

@@ -18,7 +18,7 @@ pub use device::publish::publish;
 pub use host::address::is_site_host;
 pub use host::origin::router;
 pub use host::site::{Mirror, Mirrors, Site, set_mirrors};
-pub use host::{admin, catalog};
+pub use host::{admin, catalog, compression};
 
 use rhizome_api::{ApiError, Problem};
 use rhizome_identity::IdentityId;

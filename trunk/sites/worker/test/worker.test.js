@@ -13,6 +13,7 @@ import { World, fetchIn, hash, listen, newPage, visit } from './world.js';
 
 const MIB = 2 ** 20;
 const FILM = randomBytes(5 * MIB + 123);
+const SCRIPT = Array.from({ length: 100_000 }, (_, n) => `// Line ${n}.\n`).join('');
 const OTHER_KEY = 'k51qzi5uqu5dgy6fu9073kxwabcdefghijklmnopqrstuvwxyz0123456789ab';
 
 const html = (heading, rest = '') => `<!doctype html><link rel="icon" href="data:,"><h1>${heading}</h1>${rest}`;
@@ -31,6 +32,7 @@ const FILES = {
   'a b.js': 'document.title = "ran"',
   'empty.txt': '',
   'film.mp4': FILM,
+  'large.js': SCRIPT,
   ...Object.fromEntries(MANY.map((name, n) => [name, String(n % 7)])),
 };
 
@@ -99,6 +101,19 @@ test('a site with mirrors', { skip }, async (t) => {
       const { headers } = await get(url, `/${name}`);
       assert.equal((await fetchIn(page, `/${name}`))['content-type'], headers['content-type'], name);
     }
+  });
+
+  await t.test('verifies blocks that a mirror or the origin sends compressed', async (t) => {
+    for (const source of [honest, origin]) {
+      if (source === origin) honest.tamper = (reply) => (reply.status = 404);
+      const page = await freshPage(t);
+      await visit(page, url);
+      const before = source.bytesSent();
+      assert.equal((await fetchIn(page, '/large.js')).hash, hash(SCRIPT));
+      const sent = source.bytesSent() - before;
+      assert.ok(sent > SCRIPT.length / 20 && sent < SCRIPT.length / 3, `${sent} bytes were sent`);
+    }
+    assert.ok(!origin.requests.includes('/large.js'));
   });
 
   await t.test('fetches only the blocks of a range, and streams', async (t) => {

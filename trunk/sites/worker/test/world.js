@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, request as forward } from 'node:http';
 import { buffer } from 'node:stream/consumers';
+import { gunzipSync, gzipSync } from 'node:zlib';
 import { freePort } from '../../../console/test/host.js';
 import { PROGRAM, TIMEOUT_MS, folderWith, until } from '../../../console/test/pod.js';
 import { get, startHost, tenant } from '../../site/test/support.js';
@@ -16,7 +17,7 @@ export async function listen(t, handler) {
   return Object.assign(server, { port: server.address().port });
 }
 
-/** Records requests. `tamper` may change a reply, or set `reply.cut` to drop it halfway. */
+/** Records requests. `tamper` may change a reply's decoded body, or set `reply.cut` to drop it halfway. */
 async function startProxy(t, port) {
   const [sockets, proxy] = [[], { requests: [], tamper() {} }];
   const server = await listen(t, async (request, response) => {
@@ -24,8 +25,11 @@ async function startProxy(t, port) {
     proxy.requests.push(path);
     try {
       const [upstream] = await once(request.pipe(forward({ host: '127.0.0.1', port, path, method, headers, agent: false })), 'response');
-      const reply = { path, status: upstream.statusCode, body: await buffer(upstream) };
+      const sent = await buffer(upstream);
+      const isGzip = upstream.headers['content-encoding'] === 'gzip' && sent.length > 0;
+      const reply = { path, status: upstream.statusCode, body: isGzip ? gunzipSync(sent) : Buffer.from(sent) };
       await proxy.tamper(reply);
+      if (isGzip) reply.body = reply.body.equals(gunzipSync(sent)) ? sent : gzipSync(reply.body);
       delete upstream.headers['transfer-encoding'];
       response.writeHead(reply.status, { ...upstream.headers, 'content-length': reply.body.length });
       if (reply.cut) response.write(reply.body.subarray(0, reply.body.length / 2), () => response.destroy());

@@ -1,8 +1,9 @@
 //! Chooses a router by the `Host` header, so that unrelated content never shares an origin.
 
 use axum::Router;
+use axum::body::{Body, Bytes};
 use axum::extract::{Request, State};
-use axum::http::{HeaderMap, StatusCode, header};
+use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use hyper::service::Service;
 use hyper_util::service::TowerToHyperService;
@@ -50,5 +51,12 @@ async fn dispatch(State(hosts): State<Arc<Hosts>>, request: Request) -> Response
         return StatusCode::NOT_FOUND.into_response();
     }
     let routes = mounted.map_or(main, |(_, routes)| routes).clone();
-    TowerToHyperService::new(routes).call(request).await.into_response()
+    let is_head = request.method() == Method::HEAD;
+    let mut response = TowerToHyperService::new(routes).call(request).await.into_response();
+    if is_head && !response.headers().contains_key(header::CONTENT_LENGTH) {
+        // The inner router has emptied a streamed body. The outer one must not report length 0.
+        let unsized_body = futures_util::stream::empty::<std::io::Result<Bytes>>();
+        *response.body_mut() = Body::from_stream(unsized_body);
+    }
+    response
 }

@@ -6,9 +6,10 @@ mod range;
 
 use super::address;
 use super::catalog::{self, Row};
+use super::compression::gzip_block;
 use super::site::Site;
 use axum::Router;
-use axum::body::HttpBody;
+use axum::body::{Bytes, HttpBody};
 use axum::extract::State;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, Method, StatusCode, header};
@@ -16,6 +17,7 @@ use axum::response::{IntoResponse, Response};
 use data_encoding::BASE64;
 use rhizome_api::site::SiteState;
 use rhizome_home::clock;
+use rhizome_ipfs::{Cid, Codec};
 use rhizome_node::Node;
 use std::sync::Arc;
 
@@ -28,6 +30,9 @@ const DEFAULT_HEADERS: [(&str, &str); 4] = [
     // Disables `document.domain`, which would join the origins of sibling sites.
     ("origin-agent-cluster", "?1"),
 ];
+
+const VARY: [(&str, &str); 1] = [("vary", "Accept-Encoding")];
+const GZIP: [(&str, &str); 1] = [("content-encoding", "gzip")];
 
 /// The routes for the hosts that [`crate::is_site_host`] accepts.
 pub fn router() -> Router<Node> {
@@ -72,7 +77,9 @@ async fn route(
     let path = request.uri.path();
     if let Some(asset) = rhizome_worker::asset(path) {
         let headers = [("content-type", asset.content_type), ("service-worker-allowed", "/")];
-        return Ok((headers, asset.body).into_response());
+        let body = Bytes::from_static(asset.body.as_bytes());
+        let body = negotiate(&request, Cid::of(Codec::Raw, &body), body).await;
+        return Ok((headers, body).into_response());
     }
     let row = row?;
     let site = row.live(&node).ok_or_else(|| match catalog::state(&node, &row.entry) {
@@ -85,7 +92,7 @@ async fn route(
         return signed_root(&node, &site);
     }
     if let Some(cid) = path.strip_prefix("/_rhizome/ipfs/") {
-        return block(&node, &site, cid).await;
+        return block(&node, &site, cid, &request).await;
     }
     files::Files::new(node, site, row).serve(request).await
 }
@@ -105,7 +112,12 @@ fn signed_root(node: &Node, site: &Site) -> Result<Response, StatusCode> {
     Ok((headers, body.to_string()).into_response())
 }
 
-async fn block(node: &Node, site: &Site, cid: &str) -> Result<Response, StatusCode> {
+async fn block(
+    node: &Node,
+    site: &Site,
+    cid: &str,
+    request: &Parts,
+) -> Result<Response, StatusCode> {
     let cid = cid.parse().map_err(|_| StatusCode::BAD_REQUEST)?;
     site.blocks.get(&cid).ok_or(StatusCode::NOT_FOUND)?;
     let bytes = site.block(node, &cid).await.ok_or(StatusCode::SERVICE_UNAVAILABLE)?;
@@ -114,7 +126,15 @@ async fn block(node: &Node, site: &Site, cid: &str) -> Result<Response, StatusCo
         (header::CONTENT_DISPOSITION, "attachment"),
         (header::CACHE_CONTROL, "public, max-age=31536000, immutable"),
     ];
-    Ok((headers, bytes).into_response())
+    Ok((headers, negotiate(request, cid, bytes.into()).await).into_response())
+}
+
+/// A block in the content coding that the client accepts.
+async fn negotiate(request: &Parts, cid: Cid, block: Bytes) -> Response {
+    match gzip_block(&request.headers, cid, &block).await {
+        Some(compressed) => (VARY, GZIP, compressed).into_response(),
+        None => (VARY, block).into_response(),
+    }
 }
 
 fn header_text<'a>(request: &'a Parts, name: &str) -> Option<&'a str> {

@@ -25,10 +25,18 @@ static SPOOL_READS: Semaphore = Semaphore::const_new(4);
 /// A connection queues up to three pieces.
 const PIECE_BYTES: usize = 16 << 10;
 
-/// The chunks in use, by file and range.
+/// The chunks in use, by content and range.
 static SHARED: Mutex<BTreeMap<Key, Weak<Chunk>>> = Mutex::new(BTreeMap::new());
 
-type Key = (Cid, u64, u64);
+type Key = (Whole, u64, u64);
+
+/// What a chunk is a range of.
+#[derive(Clone, Copy, Eq, Ord, PartialEq, PartialOrd)]
+pub(super) enum Whole {
+    File(Cid),
+    /// The compressed form of a file's chunk at this offset.
+    Deflated(Cid, u64),
+}
 
 /// Part of a file, within one block.
 pub(super) struct Chunk {
@@ -45,11 +53,11 @@ impl Chunk {
     /// Returns the chunk if it is in use, and otherwise calls `read`. Blocks.
     pub(super) fn open(
         spool_dir: &Path,
-        file: Cid,
+        whole: Whole,
         range: &Range<u64>,
         read: impl FnOnce() -> Result<Vec<u8>, ApiError>,
     ) -> Result<Arc<Self>, ApiError> {
-        let key = (file, range.start, range.end);
+        let key = (whole, range.start, range.end);
         if let Some(shared) = lock(&SHARED).get(&key).and_then(Weak::upgrade) {
             return Ok(shared);
         }
@@ -81,6 +89,15 @@ impl Chunk {
             self.read(offset).map(Bytes::from)
         })
         .await
+    }
+
+    /// All of its bytes. Blocks.
+    pub(super) fn read_all(&self) -> Result<Vec<u8>, ApiError> {
+        let mut bytes = Vec::with_capacity((self.end() - self.key.1) as usize);
+        for offset in (self.key.1..self.end()).step_by(PIECE_BYTES) {
+            bytes.append(&mut self.read(offset)?);
+        }
+        Ok(bytes)
     }
 
     /// Like [`Self::piece`], but blocks. A copy lets the chunk go while the piece is queued.

@@ -1,14 +1,19 @@
 //! Serves a site's files like a static web server. Lookups run on the blocking pool.
 
-use super::chunks::Chunk;
-use super::{header_text, is_signed, range};
+mod gzip;
+
+use super::chunks::{Chunk, Whole};
+use super::{GZIP, VARY, header_text, is_signed, range};
 use crate::host::catalog::Row;
+use crate::host::compression;
 use crate::host::site::Site;
 use crate::unverified;
 use axum::body::{Body, Bytes};
 use axum::http::request::Parts;
 use axum::http::{Method, StatusCode, header};
 use axum::response::{Html, IntoResponse, Redirect, Response};
+use futures_util::stream;
+use gzip::GzipDownload;
 use percent_encoding::percent_decode_str;
 use rhizome_api::ApiError;
 use rhizome_home::blocking::on_pool;
@@ -176,10 +181,16 @@ impl Files {
         media_type: &str,
     ) -> Result<Response, StatusCode> {
         let etag = format!("\"{cid}\"");
-        let headers = [(header::ETAG, etag.as_str()), (header::ACCEPT_RANGES, "bytes")];
+        // Weak, because a busy host compresses fewer chunks, so the bytes may differ.
+        let is_weak = is_gzipped(request, media_type, size);
+        let headers = (
+            [(header::ETAG, if is_weak { format!("W/{etag}") } else { etag.clone() })],
+            (!is_weak).then_some([(header::ACCEPT_RANGES, "bytes")]),
+        );
         let cached = header_text(request, "if-none-match");
         if cached.is_some_and(|tags| tags == "*" || tags.contains(&etag)) {
-            return Ok((StatusCode::NOT_MODIFIED, headers).into_response());
+            let vary = is_negotiated(media_type, size).then_some(VARY);
+            return Ok((StatusCode::NOT_MODIFIED, headers, vary, ()).into_response());
         }
         let is_unchanged = header_text(request, "if-range").is_none_or(|tag| tag == etag);
         let asked = header_text(request, "range").filter(|_| is_unchanged);
@@ -219,17 +230,26 @@ impl Files {
             start.truncate(DECLARATION_BYTES as usize);
             Ok::<_, ApiError>(start)
         });
-        let headers = [
-            (header::CONTENT_TYPE, content_type.map_err(unavailable)?),
-            (header::CONTENT_LENGTH, (part.end - part.start).to_string()),
-        ];
-        if !has_body {
-            return Ok(headers.into_response());
-        }
+        let is_gzip = is_gzipped(request, media_type, size);
+        let headers = (
+            [(header::CONTENT_TYPE, content_type.map_err(unavailable)?)],
+            is_negotiated(media_type, size).then_some(VARY),
+            is_gzip.then_some(GZIP),
+            (!is_gzip).then(|| [(header::CONTENT_LENGTH, (part.end - part.start).to_string())]),
+        );
         let download =
             Download { files: Self { fetched: Vec::new(), ..self }, cid, rest: part, chunk: first };
-        let pieces = futures_util::stream::try_unfold(download, Download::next_piece);
-        Ok((headers, Body::from_stream(pieces)).into_response())
+        let body = match (has_body, is_gzip) {
+            (false, false) => Body::empty(),
+            // Without a size hint, from which the router would add `Content-Length: 0`.
+            (false, true) => Body::from_stream(stream::empty::<Result<Bytes, ApiError>>()),
+            (true, false) => Body::from_stream(stream::try_unfold(download, Download::next_piece)),
+            (true, true) => {
+                let download = GzipDownload::new(download);
+                Body::from_stream(stream::try_unfold(download, GzipDownload::next_piece))
+            }
+        };
+        Ok((headers, body).into_response())
     }
 
     /// Reads up to the next block boundary.
@@ -237,7 +257,7 @@ impl Files {
         let to_boundary = CHUNK_BYTES as u64 - part.start % CHUNK_BYTES as u64;
         let length = to_boundary.min(part.end - part.start);
         let range = part.start..part.start + length;
-        Chunk::open(self.node.dir(), cid, &range, || {
+        Chunk::open(self.node.dir(), Whole::File(cid), &range, || {
             let bytes = unixfs::read(self, cid, range.clone()).map_err(unverified)?;
             if bytes.len() as u64 != length {
                 return Err(unverified("a file has another size than declared"));
@@ -257,16 +277,45 @@ struct Download {
 
 impl Download {
     async fn next_piece(mut self) -> Result<Option<(Bytes, Self)>, ApiError> {
-        let (cid, rest) = (self.cid, self.rest.clone());
-        let chunk = match self.chunk.take() {
-            Some(chunk) => chunk,
-            None if rest.is_empty() => return Ok(None),
-            None => self.files.run(move |files| files.chunk(cid, &rest)).await?,
-        };
+        if self.rest.is_empty() {
+            return Ok(None);
+        }
+        let piece = self.read().await?;
+        self.count(&piece);
+        Ok(Some((piece, self)))
+    }
+
+    /// Takes the next bytes of a part that is not empty.
+    async fn read(&mut self) -> Result<Bytes, ApiError> {
+        let chunk = self.current_chunk().await?;
         let piece = Arc::clone(&chunk).piece(self.rest.start).await?;
         self.rest.start += piece.len() as u64;
         self.chunk = (self.rest.start < chunk.end()).then_some(chunk);
-        self.files.row.count_served(&self.files.node, piece.len() as u64);
-        Ok(Some((piece, self)))
+        Ok(piece)
     }
+
+    async fn current_chunk(&mut self) -> Result<Arc<Chunk>, ApiError> {
+        let (cid, rest) = (self.cid, self.rest.clone());
+        let chunk = match self.chunk.take() {
+            Some(chunk) => chunk,
+            None => self.files.run(move |files| files.chunk(cid, &rest)).await?,
+        };
+        Ok(Arc::clone(self.chunk.insert(chunk)))
+    }
+
+    fn count(&self, sent: &[u8]) {
+        self.files.row.count_served(&self.files.node, sent.len() as u64);
+    }
+}
+
+/// Whether the response for a file depends on `Accept-Encoding`.
+fn is_negotiated(media_type: &str, size: u64) -> bool {
+    size >= compression::BYTES_MIN as u64 && compression::is_compressible(media_type)
+}
+
+/// Ranges count the bytes of the file itself, so they are never compressed.
+fn is_gzipped(request: &Parts, media_type: &str, size: u64) -> bool {
+    is_negotiated(media_type, size)
+        && !request.headers.contains_key(header::RANGE)
+        && compression::accepts_gzip(&request.headers)
 }
