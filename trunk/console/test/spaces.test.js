@@ -22,7 +22,7 @@ test('spaces: invites, shared data, proposals, members and the inbox', { skip },
   const host = await Pod.configured(t, { browsers: `127.0.0.1:${await freePort()}` }, '--host');
   await ana.addHost((await host.run('admin', 'invite', 'create')).url);
   const tab = await Tab.open(await launch(t), ana);
-  await runSteps(t, [invite, share, review, conflicts, unshare, manage, inbox], tab, ana, ben, host);
+  await runSteps(t, [invite, share, review, conflicts, unshare, manage, inbox, rejoin], tab, ana, ben, host);
 });
 
 async function invite(tab, _ana, ben) {
@@ -173,4 +173,13 @@ async function inbox(tab, ana, ben) {
   await tab.confirm('Leave', 'Leave Band?', 'Leave space');
   await tab.sees('Share with other people');
   assert.deepEqual((await ana.run('space', 'list')).spaces.map(({ name }) => name), ['Trip']);
+}
+
+async function rejoin(tab, ana, ben) {
+  const link = async (role) => (await ben.run('space', 'invite', 'Band', '--role', role)).link;
+  await ana.run('space', 'join', await link('reader'));
+  const form = await tab.openDialog('Join a space');
+  await form.fill({ 'Invite link': await link('writer') });
+  await form.click('Join');
+  await (await tab.dialog('Already a member')).sees('writer role was not applied');
 }

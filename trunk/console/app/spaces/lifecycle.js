@@ -2,7 +2,9 @@
 
 /** @import { Context, Space } from '../types.js' */
 import { PodError } from '../model/error.js';
+import { warningNotices } from '../ui/blocks.js';
 import { VERBATIM, field, formDialog, input } from '../ui/controls.js';
+import { dialog } from '../ui/dialog.js';
 import { fill, h } from '../ui/dom.js';
 import { href } from '../ui/route.js';
 
@@ -38,7 +40,11 @@ export function joinSpace(context) {
   const [link, own] = [input(), memberName(context)];
   formDialog('Join a space', { submit: 'Join' }, [field('Invite link', link), own.element], async () => {
     const request = { link: link.value, member_name: own.box.value };
-    await showSpace(context, (await context.backend.call('space.join', request)).id);
+    const { id, warnings } = await context.backend.call('space.join', request);
+    await showSpace(context, id);
+    // The space's own screen shows the other warnings.
+    const aboutInvite = warnings.filter((warning) => warning.startsWith("the invite's"));
+    if (aboutInvite.length > 0) dialog('Already a member').finish(warningNotices(aboutInvite));
   });
 }
 
