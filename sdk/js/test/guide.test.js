@@ -19,6 +19,7 @@ const ENTRIES = {
 const PRINTED = [
   '\nmilk\nmilk\n5 milk\n2 bread\n',
   '10\n',
+  '',
   'true false\n',
   'update by boat JavaScript\nby train\n',
   'bold 3 5\nmap, tent, stove\n',

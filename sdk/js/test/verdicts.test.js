@@ -8,11 +8,11 @@ import { after, test } from 'node:test';
 import { SPACES } from '../src/disks/erase-folder.js';
 import * as firestore from '../src/firestore/index.js';
 import { hintForApp } from '../src/hints.js';
-import { Rhizome, increment } from '../src/index.js';
+import { Rhizome, increment, requestAccess } from '../src/index.js';
 import { openSeat } from '../src/platform/browser.js';
 import { testCluster } from '../src/test/index.js';
 import { signupHost } from './account-support.js';
-import { skip, until } from './native.js';
+import { NativePod, skip, until } from './native.js';
 import { APP, dataOf, eventually, hostedTrip } from './spaces-support.js';
 
 const RULES = { names: { author: 'uid', create: ['writers'] } };
@@ -98,7 +98,7 @@ test('closing the pod leaves a write unconfirmed, not rejected', async () => {
 });
 
 test('in a hosted space', { skip }, async (t) => {
-  const { ana, invite } = await hostedTrip(t);
+  const { ana, host, invite } = await hostedTrip(t);
   const setRole = (member, role) => ana.ask('space.role', { space: 'Trip', member, role });
   const setRules = (app, rules) => ana.ask('space.rules.set', { space: 'Trip', app, rules });
   const member = async (t, name, link) => {
@@ -148,6 +148,24 @@ test('in a hosted space', { skip }, async (t) => {
     const [{ error, changes }] = await db.rejectedWrites();
     assert.match(error.message, DEMOTED.message);
     assert.deepEqual(changes[0].fields, { text: 'open/late' });
+  });
+
+  await t.test("an app on a demoted member's pod gets the verdict", async (t) => {
+    const pod = await NativePod.start(t);
+    const { id } = await pod.ask('space.join', { link: await invite(), member_name: 'Gil' });
+    const { address, token } = await pod.ask('app.grant', { app: APP, spaces: [id] });
+    const access = await requestAccess({ app: APP, address, token });
+    t.after(() => access.close());
+    const db = (await access.spaces.open(id)).connect(APP);
+    await db.doc('open/early').set({}, COMMITTED);
+    await Promise.all([host.stop(), ana.stop()]);
+    const { receipt } = await db._write('data.set', '"path":"open/late","fields":{}');
+    await pod.stop();
+    await Promise.all([host.run(), ana.run()]);
+    await setRole('Gil', 'reader');
+    await pod.run();
+    await until('the app is connected again', () => dataOf(db, 'open/early'), { mayReject: true });
+    await assert.rejects(db._committed({ receipt }), DEMOTED);
   });
 
   await t.test('a removed member is told so', async (t) => {
