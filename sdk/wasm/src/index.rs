@@ -36,7 +36,7 @@ pub struct SavedIndex {
     cache: Arc<Cache>,
     /// An upper bound of the memory that pending changes take.
     changed_bytes: Arc<AtomicUsize>,
-    /// The pages of the saved index and of the later snapshots, whose extents must stay as they are.
+    /// The pages of the saved index and of later snapshots, whose extents must not be reused.
     retained: Arc<Mutex<Vec<Vec<Body>>>>,
     /// Whether it stands in for one that was made of more than the log holds now.
     pub(crate) knew_more: bool,

@@ -5,6 +5,7 @@
 import { accountOf, loadAccount } from '../../../sdk/js/src/account/lazy.js';
 import { downloadAttachment, uploadAttachment } from '../../../sdk/js/src/attachments.js';
 import { announceSignOut, withdrawSignOut } from '../../../sdk/js/src/erase.js';
+import { cacheLimit } from '../../../sdk/js/src/disks/blocks.js';
 import { RhizomeError } from '../../../sdk/js/src/error.js';
 import { OpenPod } from '../../../sdk/js/src/open-pod.js';
 import { erase, openSeat } from '../../../sdk/js/src/platform/browser.js';
@@ -29,6 +30,9 @@ const IDENTITY_NAME = 'rhizome-identity-name';
 
 /** The key of the link with which an interrupted sign-up can be repeated. */
 const SIGNUP_LINK = 'rhizome-signup-link';
+
+// The app keeps the files that the user opens in a cache of its own, which honours "Keep offline".
+cacheLimit.bytes = 50e6;
 
 setWorkerUrl(() => scriptUrl('rhizome_worker.js'));
 

@@ -1,15 +1,16 @@
 // Measures how Notes scales, and the phone app's memory. Linux only; see docs/benchmarks.md.
-// Usage: node trunk/console/test/notes-scale.js [LARGE [SMALL [RUNS]]]
-// With 0 runs, it measures only memory.
+// Usage: node trunk/console/test/notes-scale.js [LARGE [SMALL [RUNS [FILES [UPLOADS]]]]]
+// With 0 runs, it measures only memory. The phone then also lists FILES, and uploads 3 MB UPLOADS times.
 
-import { existsSync, readFileSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Tab } from './browser.js';
 import { buildApp, startHost } from './host.js';
 import { launchFor, linkByQrCode, newPhone } from './phone.js';
 import { Pod, folderWith, until } from './pod.js';
 
-const [LARGE = 20_000, SMALL = 200, RUNS = 7] = process.argv.slice(2).map(Number);
+const [LARGE = 20_000, SMALL = 200, RUNS = 7, FILES = 0, UPLOADS = 0] = process.argv.slice(2).map(Number);
 
 const SCREENS = {
   'List, first rows': ['#/notes', '.notes .list a.item'],
@@ -93,14 +94,14 @@ async function timeLoad({ page, origin }, [route, selector]) {
 }
 
 async function measurePhone(pod) {
+  if (FILES + UPLOADS > 0) await addFiles(pod);
   await pod.run('peer', 'add', host.invitation);
   await pod.run('snapshot', 'create');
   const laptop = await Tab.open(browser, pod);
   const phone = await newPhone(scope, browser, { 'pods.test': host.port });
   await linkByQrCode(laptop, phone);
   await laptop.page.close();
-  // Each chunk of the index has about 1,000 notes.
-  await until('the index is saved', async () => (await phone.page.evaluate(savedChunks)) > LARGE / 2000);
+  await until('the index is saved', async () => (await phone.page.evaluate(indexFileBytes)) > LARGE * 500);
   const renderer = await reportMemory(phone, 'first sync');
 
   // As on a phone, the app restarts in a new process. Its service worker would keep the old one.
@@ -118,15 +119,45 @@ async function measurePhone(pod) {
   await phone.click(new RegExp(`^Note ${LARGE - 1}`));
   await phone.root.getByRole('article').waitFor();
   await reportMemory(phone, 'restart, list, search and read');
+  if (UPLOADS > 0) await upload(phone, pod);
 }
 
-/** Runs in the page. */
-async function savedChunks() {
+/** A synced folder with 500 small files in each directory. */
+async function addFiles(pod) {
+  const folder = await folderWith('Photos');
+  for (let n = 0; n < FILES; n += 1) {
+    mkdirSync(join(folder, `${Math.floor(n / 500)}`), { recursive: true });
+    writeFileSync(join(folder, `${Math.floor(n / 500)}`, `${n}.txt`), `file ${n}`);
+  }
+  await pod.run('folder', 'add', folder, '--name', 'Photos');
+  await pod.run('folder', 'wait');
+}
+
+async function upload(phone, pod) {
+  // The pod would download every file.
+  await pod.stop();
+  await phone.page.goto('https://pods.test/app/#/files');
+  await phone.click(/^Photos/);
+  const source = await folderWith('uploads');
+  for (let from = 0; from < UPLOADS; from += 50) {
+    const names = Array.from({ length: Math.min(50, UPLOADS - from) }, (_, n) => `upload-${from + n}.bin`);
+    for (const name of names) writeFileSync(join(source, name), randomBytes(3e6));
+    await phone.choose('Upload', names.map((name) => join(source, name)));
+    const toast = phone.page.getByText(`Uploaded ${names.length} files`);
+    for (const state of ['visible', 'detached']) await toast.waitFor({ state });
+    for (const name of names) rmSync(join(source, name));
+    if ((from + 50) % 250 === 0 || from + 50 >= UPLOADS) await reportMemory(phone, `${from + names.length} uploads`);
+  }
+}
+
+/** Runs in the page. The size of the index file, once an index is saved. */
+async function indexFileBytes() {
   const done = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
   const database = await done(indexedDB.open('rhizome/console'));
   const head = await done(database.transaction('identity').objectStore('identity').get('index'));
   database.close();
-  return head?.chunks.length ?? 0;
+  const folder = await (await navigator.storage.getDirectory()).getDirectoryHandle('rhizome-index', { create: true });
+  return head ? (await (await folder.getFileHandle('rhizome%2Fconsole', { create: true })).getFile()).size : 0;
 }
 
 /** Prints the largest renderer's memory without Chromium's shared files, and returns its id. */

@@ -730,7 +730,7 @@ const taken = () => RhizomeError.precondition('cannot write: another tab has tak
 /** The person did that, or the browser, which had no room. */
 export function cleared() {
   const message = "cannot use the pod: this site's data was deleted from the browser";
-  const hint = 'reload the page to start with an empty pod, then link it to a device that has the documents';
+  const hint = 'reload the page to start with an empty pod, then sign in or link it again';
   return new RhizomeError({ code: 'data-loss', id: 'RZ-0301', message, hint });
 }
 

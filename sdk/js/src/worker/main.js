@@ -1,6 +1,7 @@
 // The worker that runs a large pod for the leading tab, with its journal and its index on disk.
 // `scripts/bundle-worker.js` makes it one file, which bundlers copy as they do the WebAssembly.
 
+import { cacheLimit } from '../disks/blocks.js';
 import { BrowserDisk, cleared, paging, spaceDatabases } from '../disks/indexeddb.js';
 import { download, latest, openPod } from '../earlier-data.js';
 import { errorJson } from '../error.js';
@@ -20,12 +21,12 @@ const eventsOf = (id) => (/** @type {unknown} */ event) => send('event', id, eve
 
 /** The methods that `remote.js` calls. */
 const METHODS = {
-  /** @param {WebAssembly.Module} module */
-  async start(module) {
+  /** @param {WebAssembly.Module} module @param {number} cacheBytes */
+  async start(module, cacheBytes) {
     await navigator.storage.getDirectory();
     if (!('createSyncAccessHandle' in FileSystemFileHandle.prototype)) throw new Error('no synchronous files');
     await loadReplica(module);
-    paging.isOn = true;
+    [paging.isOn, cacheLimit.bytes] = [true, cacheBytes];
   },
   /** @param {string} name */
   download: async (name) => download(await BrowserDisk.open(name)),

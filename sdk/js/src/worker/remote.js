@@ -1,6 +1,7 @@
 // The leading tab's side of the worker (`main.js`): a `Router` whose replicas run there.
 
 /** @import { Methods } from './main.js' */
+import { cacheLimit } from '../disks/blocks.js';
 import { RhizomeError, closed } from '../error.js';
 import { isolated } from '../isolated.js';
 import { devServer } from '../neighbours.js';
@@ -65,7 +66,7 @@ export class RemoteRouter {
       const worker = new Worker(scriptUrl(), { type: 'module', name: 'rhizome' });
       remote = new RemoteRouter(worker);
       worker.onerror = () => remote?.terminate();
-      await remote.#call('start', await compiledReplica());
+      await remote.#call('start', await compiledReplica(), cacheLimit.bytes);
       worker.onerror = null;
       return remote;
     } catch {

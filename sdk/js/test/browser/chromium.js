@@ -129,11 +129,11 @@ export class Browser {
     await meanwhile().finally(() => this.#process.signal('SIGCONT'));
   }
 
-  /** A tab with the package loaded as `sdk`. */
-  async tab() {
+  /** A tab with the package loaded as `sdk`, under a content security `policy` if there is one. */
+  async tab(policy) {
     const page = await this.context.newPage();
     page.on('pageerror', (error) => console.error(`in the page: ${error.stack}`));
-    await page.goto(this.site.origin);
+    await page.goto(policy ? `${this.site.origin}/?${new URLSearchParams({ policy })}` : this.site.origin);
     await page.evaluate(async () => {
       globalThis.sdk = await import('/src/index.js');
       globalThis.open = async (name = 'test') => {

@@ -48,6 +48,7 @@ export async function restore(databases) {
 
 async function encode(value) {
   if (value instanceof CryptoKey) return { $key: toBase64(await crypto.subtle.exportKey('raw', value)) };
+  if (value instanceof Blob) return { $blob: toBase64(await value.arrayBuffer()) };
   if (value instanceof ArrayBuffer) return { $buffer: toBase64(value) };
   if (value instanceof Uint8Array) return { $bytes: toBase64(value) };
   return mapChildren(value, encode);
@@ -55,6 +56,7 @@ async function encode(value) {
 
 function decode(value) {
   if (value?.$key) return crypto.subtle.importKey('raw', fromBase64(value.$key), 'AES-GCM', false, ['encrypt', 'decrypt']);
+  if (value?.$blob !== undefined) return new Blob([fromBase64(value.$blob)]);
   if (value?.$buffer !== undefined) return fromBase64(value.$buffer).buffer;
   if (value?.$bytes !== undefined) return fromBase64(value.$bytes);
   return mapChildren(value, decode);

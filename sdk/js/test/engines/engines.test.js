@@ -51,6 +51,29 @@ async function opensItsIndex(t, browser) {
   assert.deepEqual(found, { isSaved: true, last: ['499', '498'] });
 }
 
+/** WebKitGTK has no origin private file system, so its pod stays in the page. */
+async function opensALargePod(t, browser) {
+  const tab = await browser.tab();
+  const found = await tab.evaluate(async () => {
+    await open();
+    const note = (_, n) => db.doc(`notes/${n}`).set({ n, noise: crypto.getRandomValues(new Uint8Array(50_000)) });
+    await Promise.all(Array.from({ length: 200 }, note));
+    await db.doc('files/one').set({ file: await rhizome.uploadAttachment(new Uint8Array(3e6).fill(7)) });
+    const hasFiles = Boolean(navigator.storage?.getDirectory);
+    const isMarked = async () => (await indexedDB.databases()).some(({ name }) => name.endsWith('large'));
+    while (hasFiles && !(await isMarked())) await new Promise((resolve) => setTimeout(resolve, 50));
+    for (let round = 0; round < 2; round += 1) {
+      await rhizome.close();
+      await open();
+    }
+    const index = hasFiles && (await (await navigator.storage.getDirectory()).getDirectoryHandle('rhizome-index'));
+    const isPaged = !index || (await (await index.getFileHandle('rhizome%2Ftest')).getFile()).size > 5e6;
+    const file = await rhizome.downloadAttachment((await db.doc('files/one').get()).data.file);
+    return [isPaged, await db.collection('notes').count(), (await db.doc('notes/0').history()).length, file.size];
+  });
+  assert.deepEqual(found, [true, 200, 1, 3e6]);
+}
+
 async function sharesOneReplica(t, browser) {
   const tabs = [await browser.tab(), await browser.tab(), await browser.tab()];
   for (const tab of tabs) {
@@ -128,6 +151,7 @@ for (const [name, command] of Object.entries(ENGINES)) {
     const run = (scenario) => async (t) => scenario(t, await Browser.start(t, command));
     test('killed, it loses nothing that it acknowledged', run(survivesKills));
     test('it saves its index, and opens it again', run(opensItsIndex));
+    test('it opens a large pod with an attachment', run(opensALargePod));
     test('three tabs count together, though the one with the replica dies', run(sharesOneReplica));
     test('it is linked with a pod, and both hold the same', { skip: noPod }, run(becomesADevice));
     test("it answers to Firestore's names", run(speaksFirestore));
