@@ -226,7 +226,8 @@ test('erasing leaves a folder alone that never held a pod', async (t) => {
 });
 
 test('the type declarations list exactly the exports', async () => {
-  for (const name of ['analytics', 'auth', 'functions', 'messaging/sw', 'performance', 'storage']) {
+  const hosted = 'ai analytics app-check data-connect database functions installations messaging/sw performance remote-config';
+  for (const name of ['auth', 'storage', ...hosted.split(' ')]) {
     const url = import.meta.resolve(`@rhizome/sdk/${name}`);
     const module = await import(url);
     const text = readFileSync(new URL(url.replace(/js$/, 'd.ts')), 'utf8');

@@ -83,6 +83,7 @@ export interface Dependencies {
   /** Of several, the first is used. */
   persistence?: Persistence | Persistence[];
   popupRedirectResolver?: object;
+  errorMap?: object;
 }
 
 export type AuthError = FirebaseError;
@@ -161,6 +162,8 @@ export function updateProfile(user: User, changes: { displayName?: string | null
 
 export const browserLocalPersistence: Persistence;
 export const indexedDBLocalPersistence: Persistence;
+/** Sets no cookie: it is `browserLocalPersistence`. */
+export const browserCookiePersistence: Persistence;
 export const browserSessionPersistence: Persistence;
 export const inMemoryPersistence: Persistence;
 export function setPersistence(auth: Auth, persistence: Persistence): Promise<void>;
@@ -210,6 +213,21 @@ export function verifyBeforeUpdateEmail(
   settings?: object | null,
 ): Promise<void>;
 export function verifyPasswordResetCode(auth: Auth, code: string): Promise<string>;
+export function checkActionCode(auth: Auth, code: string): Promise<{ operation: string; data: { email?: string | null } }>;
+export function initializeRecaptchaConfig(auth: Auth): Promise<void>;
+export function linkWithPhoneNumber(user: User, phoneNumber: string, verifier?: RecaptchaVerifier): Promise<ConfirmationResult>;
+export const reauthenticateWithPhoneNumber: typeof linkWithPhoneNumber;
+export function reauthenticateWithRedirect(user: User, provider: AuthProvider, resolver?: object): Promise<never>;
+export function revokeAccessToken(auth: Auth, token: string): Promise<void>;
+export function updateCurrentUser(auth: Auth, user: User | null): Promise<void>;
+export function updatePhoneNumber(user: User, credential: AuthCredential): Promise<void>;
+export function validatePassword(auth: Auth, password: string): Promise<{ isValid: boolean }>;
+export function multiFactor(user: User): {
+  readonly enrolledFactors: { uid: string; factorId: string; displayName?: string | null }[];
+  getSession(): Promise<object>;
+  enroll(assertion: object, displayName?: string | null): Promise<void>;
+  unenroll(factor: object | string): Promise<void>;
+};
 export class RecaptchaVerifier {
   constructor(auth: Auth, container: unknown, parameters?: object);
   readonly type: string;
@@ -218,7 +236,55 @@ export class RecaptchaVerifier {
   clear(): void;
 }
 
+// These throw `auth/operation-not-allowed`.
+export function getMultiFactorResolver(auth: Auth, error: unknown): {
+  readonly hints: { uid: string; factorId: string; displayName?: string | null }[];
+  readonly session: object;
+  resolveSignIn(assertion: object): Promise<UserCredential>;
+};
+export function parseActionCodeURL(link: string): ActionCodeURL | null;
+export class ActionCodeURL {
+  static parseLink(link: string): ActionCodeURL | null;
+  readonly code: string;
+  readonly operation: string;
+  readonly continueUrl: string | null;
+}
+export class PhoneMultiFactorGenerator {
+  static FACTOR_ID: 'phone';
+  static assertion(credential: AuthCredential): object;
+}
+export class TotpMultiFactorGenerator {
+  static FACTOR_ID: 'totp';
+  static assertionForEnrollment(secret: TotpSecret, code: string): object;
+  static assertionForSignIn(enrollmentId: string, code: string): object;
+  static generateSecret(session: object): Promise<TotpSecret>;
+}
+export class TotpSecret {
+  readonly secretKey: string;
+  generateQrCodeUrl(accountName?: string, issuer?: string): string;
+}
+export const AuthCredential: { new (): AuthCredential; fromJSON(json: object | string): AuthCredential | null };
+export class EmailAuthCredential extends AuthCredential {}
+export class OAuthCredential extends AuthCredential {
+  accessToken?: string;
+  idToken?: string;
+}
+export class PhoneAuthCredential extends AuthCredential {}
+
+/** Never calls the callback. The first call logs a warning. */
+export function beforeAuthStateChanged(auth: Auth, callback: (user: FullUser | null) => unknown, onAbort?: () => void): Unsubscribe;
+
+export const ActionCodeOperation: Readonly<Record<string, string>>;
+export const AuthErrorCodes: Readonly<Record<string, string>>;
+export const FactorId: { readonly PHONE: 'phone'; readonly TOTP: 'totp' };
+export const OperationType: { readonly LINK: 'link'; readonly REAUTHENTICATE: 'reauthenticate'; readonly SIGN_IN: 'signIn' };
+export const ProviderId: Readonly<Record<'FACEBOOK' | 'GITHUB' | 'GOOGLE' | 'PASSWORD' | 'PHONE' | 'TWITTER', string>>;
+export const SignInMethod: Readonly<Record<Exclude<keyof typeof ProviderId, 'PASSWORD'> | 'EMAIL_LINK' | 'EMAIL_PASSWORD', string>>;
+
 // These are accepted and have no effect.
+export const cordovaPopupRedirectResolver: object;
+export const debugErrorMap: object;
+export const prodErrorMap: object;
 export const browserPopupRedirectResolver: object;
 export function connectAuthEmulator(auth: Auth, url: string, options?: object): void;
 export class OAuthProvider implements AuthProvider {
@@ -235,6 +301,7 @@ declare class NamedProvider extends OAuthProvider {
   static readonly PROVIDER_ID: string;
   static credential(first?: string | null, second?: string | null): AuthCredential;
 }
+export class SAMLAuthProvider extends OAuthProvider {}
 export class GoogleAuthProvider extends NamedProvider {}
 export class GithubAuthProvider extends NamedProvider {}
 export class FacebookAuthProvider extends NamedProvider {}

@@ -4,6 +4,7 @@ import { FirebaseError } from '../firestore/error.js';
 import { defaultApp } from '../firestore/instance.js';
 import { Auth } from './auth.js';
 
+export * from './constants.js';
 export * from './unsupported.js';
 
 /** @import { AuthProvider, Dependencies } from './index.js' */
@@ -98,6 +99,7 @@ export async function updateProfile(user, changes) {
 
 export const browserLocalPersistence = { type: 'LOCAL' };
 export const indexedDBLocalPersistence = browserLocalPersistence;
+export const browserCookiePersistence = browserLocalPersistence;
 export const browserSessionPersistence = { type: 'SESSION' };
 export const inMemoryPersistence = { type: 'NONE' };
 
@@ -106,6 +108,11 @@ export const setPersistence = (auth, persistence) => checked('setPersistence', a
 
 /** Accepted by `initializeAuth`. No pop-up is ever opened. */
 export const browserPopupRedirectResolver = {};
+export const cordovaPopupRedirectResolver = {};
+
+/** Accepted by `initializeAuth`. Errors always have a message. */
+export const debugErrorMap = {};
+export const prodErrorMap = {};
 
 export { connectFirestoreEmulator as connectAuthEmulator } from '../firestore/accepted.js';
 
@@ -150,6 +157,7 @@ const provider = (providerId) => class extends OAuthProvider {
   }
 };
 
+export class SAMLAuthProvider extends OAuthProvider {}
 export const GoogleAuthProvider = provider('google.com');
 export const GithubAuthProvider = provider('github.com');
 export const FacebookAuthProvider = provider('facebook.com');

@@ -31,6 +31,25 @@ export class FirebaseError extends Error {
 }
 
 export function initializeApp(options?: FirebaseOptions, settings?: string | FirebaseAppSettings): FirebaseApp;
+export interface FirebaseServerAppSettings {
+  /** Not supported: `initializeServerApp` throws `app/unimplemented`. */
+  authIdToken?: string;
+  appCheckToken?: string;
+  releaseOnDeref?: object;
+  automaticDataCollectionEnabled?: boolean;
+}
+
+export interface FirebaseServerApp extends FirebaseApp {
+  readonly settings: FirebaseServerAppSettings;
+}
+
+/** The app has the server's own documents. Calls with equal options share it until each has called `deleteApp`. */
+export function initializeServerApp(options: FirebaseOptions | FirebaseApp, settings?: FirebaseServerAppSettings): FirebaseServerApp;
+export function initializeServerApp(settings?: FirebaseServerAppSettings): FirebaseServerApp;
+
+/** The version of Firebase whose API this package follows. */
+export const SDK_VERSION: string;
+
 export function getApp(name?: string): FirebaseApp;
 export function getApps(): FirebaseApp[];
 export function deleteApp(app: FirebaseApp): Promise<void>;

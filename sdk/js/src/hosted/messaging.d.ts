@@ -22,6 +22,8 @@ export function isSupported(): Promise<boolean>;
 // These reject with `messaging/unimplemented`.
 export function getToken(messaging: Messaging, options?: object): Promise<string>;
 export function deleteToken(messaging: Messaging): Promise<boolean>;
+export function register(messaging: Messaging, options?: object): Promise<void>;
+export function unregister(messaging: Messaging): Promise<void>;
 
 /** Never calls the listener. The first call logs a warning. */
 export function onMessage(
@@ -29,3 +31,14 @@ export function onMessage(
   listener: ((payload: MessagePayload) => void) | { next(payload: MessagePayload): void },
 ): () => void;
 export const onBackgroundMessage: typeof onMessage;
+export function onRegistered(
+  messaging: Messaging,
+  listener: ((id: string) => void) | { next(id: string): void },
+): () => void;
+export const onUnregistered: typeof onRegistered;
+
+/** Accepted, and has no effect. */
+export function experimentalSetDeliveryMetricsExportedToBigQueryEnabled(
+  messaging: Messaging,
+  enable: boolean,
+): void;

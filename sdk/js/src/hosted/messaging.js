@@ -1,20 +1,20 @@
 // `firebase/messaging` and `firebase/messaging/sw`. There are no tokens, so no message arrives.
 
-import { handleGetter, ignore, needsServer, warnOnce } from './service.js';
+import { failures, handleGetter } from './service.js';
 
-export { isSupported } from './service.js';
+export {
+  ignore as experimentalSetDeliveryMetricsExportedToBigQueryEnabled,
+  isSupported,
+} from './service.js';
 
-/** @param {string} caller */
-const failure = (caller) => needsServer('messaging/unimplemented', caller, 'a push server');
-
-/** @param {string} caller */
-const subscribe = (caller) => () => {
-  warnOnce(failure(caller));
-  return ignore;
-};
+const { rejecting, subscribing } = failures('messaging', 'a push server');
 
 export const getMessaging = handleGetter('getMessaging');
-export const getToken = () => Promise.reject(failure('getToken'));
-export const deleteToken = () => Promise.reject(failure('deleteToken'));
-export const onMessage = subscribe('onMessage');
-export const onBackgroundMessage = subscribe('onBackgroundMessage');
+export const getToken = rejecting('getToken');
+export const deleteToken = rejecting('deleteToken');
+export const register = rejecting('register');
+export const unregister = rejecting('unregister');
+export const onMessage = subscribing('onMessage');
+export const onBackgroundMessage = subscribing('onBackgroundMessage');
+export const onRegistered = subscribing('onRegistered');
+export const onUnregistered = subscribing('onUnregistered');

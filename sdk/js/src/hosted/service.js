@@ -36,6 +36,36 @@ export function warnOnce({ message }) {
   reported.add(message);
 }
 
+/**
+ * Creates the functions of a service that fail with the code `SERVICE/unimplemented`.
+ * @param {string} service @param {string} server Completes "this call needs".
+ */
+export function failures(service, server) {
+  /** @param {string} caller */
+  const failure = (caller) => needsServer(`${service}/unimplemented`, caller, server);
+  return {
+    failure,
+    /** @type {(caller: string) => () => Promise<never>} */
+    rejecting: (caller) => () => Promise.reject(failure(caller)),
+    /** @type {(caller: string) => () => () => void} For a listener that is never called. */
+    subscribing: (caller) => () => {
+      warnOnce(failure(caller));
+      return ignore;
+    },
+  };
+}
+
+/**
+ * An enumeration whose values are its names, or derived from them.
+ * @param {string} names Separated by white space. @param {(name: string) => string} toValue
+ */
+export function enumeration(names, toValue = (name) => name) {
+  return Object.fromEntries(names.trim().split(/\s+/).map((name) => [name, toValue(name)]));
+}
+
+/** @param {string} name */
+export const toKebabCase = (name) => name.toLowerCase().replaceAll('_', '-');
+
 export const isSupported = async () => false;
 
 /** For settings of a service that is never contacted. */
