@@ -53,10 +53,10 @@ function addressIn(code) {
   return /&at=(wss?:[^,\s]+)/.exec(code)?.[1];
 }
 
-/** While an app is developed, its pages are devices of the dev server's identity. */
+/** While an app is developed, its pages are devices of the dev server's identity, except the signed-out ones. */
 export async function joinDevServer(disk) {
   const server = devServer();
-  if (!server || (await disk.identity())) return;
+  if (!server || server.isSignedOut || (await disk.identity())) return;
   await settle(disk, { ...(await server.admission()), address: server.address });
 }
 

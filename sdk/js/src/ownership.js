@@ -13,8 +13,9 @@ export class Owner {
 
   /** @param {Uint8Array | number[]} genesis @param {{ address?: string }[]} peers */
   constructor(genesis, peers) {
-    // The dev server links every page by itself.
-    const isGuest = peers.every(({ address }) => devServer()?.reaches(address));
+    // The dev server links pages by itself. A signed-out one has peers only with an account.
+    const dev = devServer();
+    const isGuest = peers.every(({ address }) => dev?.reaches(address) && !dev.isSignedOut);
     if (!isGuest) this.#genesis = genesis.join();
   }
 

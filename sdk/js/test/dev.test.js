@@ -72,7 +72,7 @@ test('a project that knows nothing of devices has them, and keys for each', { sk
   const terminal = new Terminal(join(folder, 'src'), `'${program}' dev --devices 3`);
   await terminal.until(/press h/);
   const names = Array.from(terminal.said.matchAll(/(\w+): +http:..\1\.localhost/g), ([, name]) => name);
-  assert.deepEqual(names, ['laptop', 'phone', 'tablet', 'friend']);
+  assert.deepEqual(names, ['laptop', 'phone', 'tablet', 'friend', 'guest']);
   const second = new Terminal(folder, `'${program}' dev`);
   assert.deepEqual(await once(second.process, 'close'), [1, null]);
   assert.match(second.said.trim(), /^error: another dev server is using this project's devices: .* process \d+.*$/);
@@ -94,7 +94,7 @@ test('what the settings say of devices counts, and they are there once', { skip:
     const terminal = new Terminal(project(t, settings), `'${program}' dev ${asked}`);
     const [, address] = await terminal.until(/Local: +(http\S+)[^]*press h/);
     const names = Array.from(terminal.said.matchAll(/(\w+): +http:..\1\.localhost/g), ([, name]) => name);
-    assert.deepEqual(names, [...wanted, 'friend']);
+    assert.deepEqual(names, [...wanted, 'friend', 'guest']);
     const page = await (await fetch(address, { headers: { accept: 'text/html' } })).text();
     assert.equal(page.match(/rhizome-dev/g).length, 1);
     await terminal.press('r', /server restarted/);

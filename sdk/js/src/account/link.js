@@ -3,6 +3,7 @@
 /** @import { OpenPod } from '../open-pod.js' */
 /** @import { LinkOptions } from './index.js' */
 import { RhizomeError } from '../error.js';
+import { devServer } from '../neighbours.js';
 import { ownHost } from './host.js';
 import { pause, step, untilSynced } from './steps.js';
 
@@ -18,6 +19,10 @@ export async function link(pod, options) {
   }
   await untilSynced(pod);
   const host = await ownHost(pod);
+  if (devServer()?.reaches(host.address)) {
+    const [message, hint] = ['the dev server relays no linking codes', 'sign in with the words'];
+    throw new RhizomeError({ code: 'unimplemented', id: 'RZ-0005', message, hint });
+  }
   const { code, expires } = await step(pod, 'beginLink', host);
   /** @param {(progress: Record<string, unknown>) => unknown} isDone */
   const poll = async (isDone) => {

@@ -12,6 +12,7 @@ import { Pod } from '../pod.js';
 import { fromHex, toHex } from '../spaces/replica/hex.js';
 import { PresenceTable } from '../spaces/replica/presence-table.js';
 import { loadReplica } from '../wasm.js';
+import { Passkeys } from './passkeys.js';
 
 /** It never resolves: pages send these connections through the dev server. */
 export const CLOUD_ADDRESS = 'ws://cloud.rhizome.invalid';
@@ -20,6 +21,9 @@ export class Cloud {
   #folder;
   /** @type {Map<string, { pod: Pod, presence: PresenceTable }>} Identities and spaces, by id. */
   #hosted = new Map();
+  /** @type {Record<string, string>} The same ids, by root key. */
+  #identities = {};
+  #passkeys;
   #lastSocket = 0;
   /** @type {Promise<unknown>} Requests run in turn, so that a retry cannot store a space twice. */
   #turn = Promise.resolve();
@@ -27,6 +31,7 @@ export class Cloud {
   /** @param {string} folder */
   constructor(folder) {
     this.#folder = folder;
+    this.#passkeys = new Passkeys(join(folder, 'passkeys.json'));
   }
 
   async open() {
@@ -48,6 +53,16 @@ export class Cloud {
       pod = await this.#store({ id, ...log }, fromHex(keys));
     }
     admin.read('cloud.advertise', { device: pod.device, address: CLOUD_ADDRESS });
+    return pod;
+  }
+
+  /** Creates accounts here. It is the same for every project. */
+  get signupLink() {
+    return `rhizome-signup:#signup=${this.#anyPod.read('cloud.transportKey')}.dev@${CLOUD_ADDRESS}`;
+  }
+
+  get #anyPod() {
+    const [{ pod }] = this.#hosted.values();
     return pod;
   }
 
@@ -76,18 +91,21 @@ export class Cloud {
 
   /** @type {(socket: Socket, first: Uint8Array) => Handler} */
   #route(socket, first) {
-    const [any] = this.#hosted.values();
-    const labels = any.pod.read('cloud.dialledName', { packet: toHex(first) }).split('.');
+    const labels = this.#anyPod.read('cloud.dialledName', { packet: toHex(first) }).split('.');
     const id = labels.at(-2);
-    const pod = this.#hosted.get(id)?.pod;
+    const isAccount = labels[0] === 'account';
+    // Before sign-up, and while a sign-in looks for its account, any replica can respond.
+    const pod = this.#hosted.get(id)?.pod ?? (isAccount ? this.#anyPod : undefined);
     if (!pod) throw new Error(`${id} is not hosted`);
-    if (labels[0] !== 'space') return acceptSync(pod, socket);
+    if (!isAccount && labels[0] !== 'space') return acceptSync(pod, socket);
     const conversation = { socket: (this.#lastSocket += 1) };
     return {
       hear: (bytes) => this.#inTurn(async () => {
-        const result = await pod.write('cloud.receive', { ...conversation, packet: toHex(bytes) });
-        await this.#apply(pod, result).catch((error) => {
-          console.error("Rhizome: the dev server's cloud peer cannot store a space.", error);
+        const known = isAccount && { identities: this.#identities, passkeys: this.#passkeys.of(id) };
+        const input = { ...conversation, ...known, packet: toHex(bytes) };
+        const result = await pod.write('cloud.receive', input);
+        await this.#apply(pod, id, result).catch((error) => {
+          console.error("Rhizome: the dev server's cloud peer cannot store a change.", error);
           throw error;
         });
         for (const packet of result.packets) socket.send(fromHex(packet));
@@ -105,11 +123,15 @@ export class Cloud {
 
   /**
    * @typedef {{ id: string, genesis: string, records: string[] }} ControlLog
-   * @param {Pod} sponsor @param {{ host?: ControlLog, release?: string }} result
+   * @param {Pod} sponsor @param {string} id The identity or space that the caller dialled.
+   * @param {{ host?: ControlLog, keys?: string, release?: string }
+   *   & Parameters<Passkeys['apply']>[1]} result
    */
-  async #apply(sponsor, { host, release }) {
+  async #apply(sponsor, id, { host, keys, release, ...passkeys }) {
+    this.#passkeys.apply(id, passkeys);
     if (host && !this.#hosted.has(host.id)) {
-      await this.#store(host, (await sponsor.disk.identity()).keys);
+      // A new account brings its own keys; a space uses its sponsor's.
+      await this.#store(host, keys ? fromHex(keys) : (await sponsor.disk.identity()).keys);
     }
     if (release && this.#hosted.get(release)?.pod.device === sponsor.device) {
       await this.#unload(release);
@@ -136,6 +158,7 @@ export class Cloud {
     pod.onPresence = pod.onMembership = presence.update;
     pod.read('cloud.advertise', { device: pod.device, address: CLOUD_ADDRESS });
     this.#hosted.set(id, { pod, presence });
+    this.#identities[pod.read('cloud.root')] = id;
     return pod;
   }
 

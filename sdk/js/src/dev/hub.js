@@ -103,6 +103,11 @@ export class Hub {
     return createHash('sha256').update(this.#people[0].pod.device).digest('hex').slice(0, 12);
   }
 
+  /** Lets a signed-out device create an account at the cloud peer. */
+  get signupLink() {
+    return this.#cloud.signupLink;
+  }
+
   /** Lets a page in as a device: what it is to store. */
   async admit(name) {
     const { pod, host } = this.#personOf(name);

@@ -80,8 +80,9 @@ hot.on('rhizome:ask', async ({ id, method, request }) => {
 });
 
 /** `src/neighbours.js` says who asks for this. */
-globalThis[Symbol.for('@rhizome/sdk/dev')] = {
+const server = {
   address: 'dev:',
+  isSignedOut: __SIGNED_OUT__.test(device),
   fileWorker: __FILE_WORKER__,
   /** Devices of an identity that was thrown away are others than those of the next one. */
   nameOf: (name) => `${name}@__IDENTITY__`,
@@ -103,6 +104,9 @@ globalThis[Symbol.for('@rhizome/sdk/dev')] = {
     return { genesis: toBytes(genesis), keys: toBytes(keys), records: records.map(toBytes), ...peers };
   },
 };
+
+// Under a framework, the SDK imports this module, also in workers. Those are no devices.
+if (globalThis.document) globalThis[Symbol.for('@rhizome/sdk/dev')] = server;
 
 function toText(bytes) {
   return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));

@@ -32,6 +32,8 @@ export class DevServer {
   #server;
   #folder;
   #hub;
+  /** The signed-out device that is printed. */
+  #guest = 'guest';
   #sockets = new Map();
   /** How each device said that it stands to the others, and the device of each page that said so. */
   #standings = new Map();
@@ -49,6 +51,9 @@ export class DevServer {
 
   constructor(server, devices, folder) {
     [this.#server, this.devices, this.#folder] = [server, devices, folder];
+    /** Matches the devices that start without an account: `guest`, `guest2` and so on. */
+    this.signedOut = new RegExp(`^(?!(?:${devices.join('|')})$)guest\\d*$`);
+    for (let number = 2; !this.signedOut.test(this.#guest); number += 1) this.#guest = `guest${number}`;
   }
 
   async open() {
@@ -78,6 +83,15 @@ export class DevServer {
     for (const [event, hear] of Object.entries(this.#heard)) hot.off(event, hear);
     for (const socket of [...this.#sockets.keys()]) this.#end(socket);
     await this.#hub?.close();
+  }
+
+  /** Whether a device belongs to the developer, and not to another person. */
+  #isOwn(device) {
+    return device !== this.#hub.friend && !this.signedOut.test(device);
+  }
+
+  get #printed() {
+    return [...this.devices, this.#hub.friend, this.#guest];
   }
 
   /** What pages say. */
@@ -136,7 +150,7 @@ export class DevServer {
     for (const socket of this.#joined.splice(0)) this.#end(socket);
     const apart = [...this.#replicas].filter(([device]) => {
       const { isOpen, isApart } = this.#hub.way(device);
-      return isOpen && isApart && device !== this.#hub.friend;
+      return isOpen && isApart && this.#isOwn(device);
     });
     apart.forEach((one, at) => apart.slice(0, at).forEach((other) => this.#join(one, other)));
   }
@@ -202,7 +216,7 @@ export class DevServer {
       ];
     };
     const anew = { key: 'x', description: 'delete the data on all devices', action: () => this.#resetIfSure() };
-    return [...[...this.devices, this.#hub.friend].flatMap(switches), anew];
+    return [...this.#printed.flatMap(switches), anew];
   }
 
   #url(device) {
@@ -213,7 +227,8 @@ export class DevServer {
 
   #print() {
     const { info } = this.#server.config.logger;
-    for (const device of [...this.devices, this.#hub.friend]) info(`  ➜  ${`${device}:`.padEnd(9)}${this.#url(device)}`);
+    for (const device of this.#printed) info(`  ➜  ${`${device}:`.padEnd(9)}${this.#url(device)}`);
+    info(`  ➜  sign-up: ${this.#hub.signupLink}`);
     info(`  ➜  devices: ${new URL(TOOLS, this.#url(this.devices[0]))}`);
     if (this.#server.resolvedUrls?.network.length > 0) this.#server.config.logger.warn(EXPOSED);
   }
@@ -240,7 +255,8 @@ export class DevServer {
     if (path === '/ask') return (await this.#ask(...JSON.parse(asked))) ?? null;
     if (path === '/network') this.#change(...JSON.parse(asked));
     if (path === '/reset') await this.#reset();
-    const opened = [BARE, this.#hub.friend].filter((name) => this.#pageOf(name));
+    const guests = [...new Set(this.#pages.values())].filter((name) => this.signedOut.test(name)).sort();
+    const opened = [BARE, this.#hub.friend, ...guests].filter((name) => this.#pageOf(name));
     return [...this.devices, ...opened].map((name) => this.#told(name));
   }
 
@@ -254,7 +270,7 @@ export class DevServer {
       isOpen,
       isApart,
       latency,
-      isFriend: name === this.#hub.friend,
+      isOwn: this.#isOwn(name),
       isThere: sockets.size > 0,
       hasPage: Boolean(this.#pageOf(name)),
       standing: this.#standings.get(name),

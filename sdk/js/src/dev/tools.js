@@ -57,7 +57,7 @@ part('anew').onclick = () => {
 
 for (;;) {
   try {
-    const open = (await look()).filter(({ hasPage, isFriend }) => hasPage && !isFriend).map(({ name }) => name);
+    const open = (await look()).filter(({ hasPage, isOwn }) => hasPage && isOwn).map(({ name }) => name);
     await events.look(open, await documents.look(open));
   } catch (error) {
     // The dev server may be starting anew.

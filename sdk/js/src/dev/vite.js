@@ -5,12 +5,18 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { RhizomeError } from '../error.js';
-import { offline, online } from '../offline/plugin.js';
+import { isKit, offline, online } from '../offline/plugin.js';
 import { CLOUD_ADDRESS } from './cloud.js';
 import { DevServer } from './server.js';
 
 /** What a page is given before the app begins. */
 const PAGE = 'virtual:rhizome-dev';
+
+/** Occurs in the SDK's modules that look for the dev server, also after Vite has pre-bundled them. */
+const MARKER = '@rhizome/sdk/dev';
+
+const OLD_VITE = 'rhizome(): simulated devices need Vite 6 or later, so the app is served without them (npm install -D vite@8)';
+const NO_SERVER = "rhizome(): simulated devices need Vite's own HTTP server, so in middleware mode the app is served without them";
 
 /** The service worker for download URLs. Only pages that import `storage` register it. */
 const FILE_WORKER = 'rhizome-files.js';
@@ -35,7 +41,16 @@ const POD = 'rhizome';
  */
 export function rhizome({ devices, offline: opens = true } = {}) {
   const built = opens ? offline({ except: opens.except }) : online();
-  return [oneReact, development(Array.isArray(devices) ? devices.map(asHost) : devices), built];
+  const plugins = [development(Array.isArray(devices) ? devices.map(asHost) : devices), built];
+  return [oneReact, withoutHtmlUnderKit(plugins), ...plugins];
+}
+
+/** SvelteKit never calls `transformIndexHtml`, and warns that plugins with that hook may not work. */
+function withoutHtmlUnderKit(plugins) {
+  const handler = (config) => {
+    if (isKit(config)) for (const plugin of plugins) delete plugin.transformIndexHtml;
+  };
+  return { name: 'rhizome:sveltekit', configResolved: { order: 'pre', handler } };
 }
 
 /** A package that is linked from a clone would bring the clone's own React and CodeMirror along. */
@@ -77,10 +92,24 @@ function named(settings) {
   return [...new Set([...names, ...NAMES])].slice(0, many);
 }
 
+/** Test runners and frameworks also create such servers for themselves, which no browser visits. */
+function warnAtFirstPage({ middlewares, config }) {
+  let hasWarned = false;
+  middlewares.use((request, _, next) => {
+    if (!hasWarned && request.url.endsWith('/@vite/client')) {
+      hasWarned = true;
+      config.logger.warn(NO_SERVER);
+    }
+    next();
+  });
+}
+
 function development(devices) {
   let dev;
   let base;
   let settings;
+  /** Whether a framework renders the pages. Their HTML may not pass through plugins. */
+  let isRendered;
   /** The dev server of each environment: one that starts anew opens before the old one ends. */
   const servers = new WeakMap();
   const plugin = {
@@ -89,6 +118,7 @@ function development(devices) {
     api: { devices },
     configResolved(config) {
       base = config.base;
+      isRendered = config.appType === 'custom';
       // `rhizome dev` brings a plugin of its own, which then does the work of that in the app's settings.
       const all = config.plugins.filter(({ name }) => name === plugin.name);
       settings = all.at(-1) === plugin ? all.map(({ api }) => api.devices) : undefined;
@@ -97,8 +127,9 @@ function development(devices) {
       denyPods(config);
     },
     async configureServer(server) {
-      if (!server.httpServer || !settings) return;
-      if (!server.environments) throw RhizomeError.precondition('rhizome(): simulated devices need Vite 6 or later', 'npm install -D vite@8');
+      if (!settings) return;
+      if (!server.httpServer) return warnAtFirstPage(server);
+      if (!server.environments) return void server.config.logger.warn(OLD_VITE);
       dev = new DevServer(server, named(settings), join(server.config.cacheDir, POD));
       servers.set(server.environments.client, dev);
       server.middlewares.use(base + FILE_WORKER, (_, response) => {
@@ -107,16 +138,25 @@ function development(devices) {
       });
       await dev.open();
     },
-    resolveId: (id) => (dev && id === PAGE ? `\0${PAGE}` : undefined),
+    resolveId: (id) => (id === PAGE ? `\0${PAGE}` : undefined),
     load(id) {
-      if (!dev || id !== `\0${PAGE}`) return undefined;
+      if (id !== `\0${PAGE}` || !settings) return undefined;
+      // A browser may have cached a module that imports it.
+      if (!dev) return '';
       return readFileSync(new URL('page.js', import.meta.url), 'utf8')
         .replace('__IDENTITY__', dev.identity)
         .replace('__CLOUD__', CLOUD_ADDRESS)
+        .replace('__SIGNED_OUT__', () => String(dev.signedOut))
         .replace('__FILE_WORKER__', () => JSON.stringify(base + FILE_WORKER));
     },
+    transform(code, id, options) {
+      if (!dev || !isRendered || options?.ssr || id === `\0${PAGE}` || !code.includes(MARKER)) return undefined;
+      // Imports run first wherever they are. At the end, this one moves no line.
+      return { code: `${code}\nimport '${PAGE}';`, map: null };
+    },
     transformIndexHtml() {
-      const attrs = { type: 'module', src: `${base}@id/${PAGE}` };
+      // The address that an import of it has, so that it runs once.
+      const attrs = { type: 'module', src: `${base}@id/__x00__${PAGE}` };
       // Without a server of its own, vite serves the app as it is.
       return dev ? [{ tag: 'script', attrs, injectTo: 'head-prepend' }] : [];
     },

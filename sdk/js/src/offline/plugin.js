@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { join, posix, relative, sep } from 'node:path';
+import { attachPage } from './rendered.js';
 
 /** What it adds to the app. */
 const WORKER = 'offline.js';
@@ -11,6 +12,12 @@ const ICON = 'app.svg';
 
 /** What is there for whoever serves the app, and given to no page; or only for who looks for bugs. */
 const FOR_HOSTS = /(^|\/)(\..*|_headers|_redirects|_routes\.json|CNAME|web\.config|staticwebapp\.config\.json|[^/]*\.map)$/;
+
+/** SvelteKit polls this file to learn of a new version. */
+const KIT_VERSION = /(^|\/)version\.json$/;
+
+const NO_PAGE = `this build has no HTML page and no SvelteKit client module, so it gets no service worker and does not load offline; \
+set \`offline: false\` to accept that`;
 
 const file = (name) => readFileSync(new URL(name, import.meta.url), 'utf8');
 
@@ -28,21 +35,40 @@ export function offline({ except } = {}) {
     transformIndexHtml(html, { path }) {
       isPage = true;
       const base = baseAt(path, config);
-      const script = file('register.js').replace('__WORKER__', () => JSON.stringify(base + WORKER));
+      const script = registration(JSON.stringify(base + WORKER), 'undefined');
       const tags = [{ tag: 'script', attrs: { type: 'module' }, children: script, injectTo: 'body' }];
       if (/<link[^>]*\brel=["']?manifest/i.test(html)) return tags;
       title = /<title>([^<]*)/i.exec(html)?.[1].trim() || 'App';
       return [...tags, { tag: 'link', attrs: { rel: 'manifest', href: base + MANIFEST } }];
     },
-    writeBundle({ dir }, bundle) {
-      if (!isPage) return;
-      const isOwn = (name) => isOfApp(name, bundle, config);
+    renderChunk(code, chunk, output) {
+      if (!isKitStart(chunk, output, config)) return null;
+      // The app may be served below any path, so the worker is found from this module.
+      const path = `./${posix.relative(posix.dirname(chunk.fileName), WORKER)}`;
+      const attach = `(app) => (${attachPage})(app, ${JSON.stringify(MANIFEST)})`;
+      const script = registration(`new URL(${JSON.stringify(path)}, import.meta.url)`, attach);
+      return { code: `${code}\n{\n${script}}\n`, map: null };
+    },
+    writeBundle(output, bundle) {
+      const [{ dir }, settings] = [output, this.environment?.config ?? config];
+      if (settings.build.ssr || settings.consumer === 'server') return;
+      const isRendered = hasKitStart(bundle, output, config);
+      if (!isPage && !isRendered) {
+        const isApp = !settings.build.lib && (this.environment?.name ?? 'client') === 'client';
+        if (isApp) this.warn(NO_PAGE);
+        return;
+      }
+      if (isRendered) title = packageName(config);
+      const isOwn = (name) => isOfApp(name, bundle, settings);
       if (isOwn(WORKER)) this.error(`rhizome(): cannot add the service worker because ${WORKER} already exists; rename that file, or set \`offline: false\``);
       if (title) describe(dir, title, isOwn);
-      const paths = filesIn(dir).filter((path) => !except || path.search(except) < 0);
+      const isPolled = (path) => isRendered && path in bundle && KIT_VERSION.test(path);
+      const paths = filesIn(dir).filter((path) => !isPolled(path) && (!except || path.search(except) < 0));
       const files = Object.fromEntries(paths.map((path) => [path, hashOf(join(dir, path))]));
       // A function, because `$` means something in a text that replaces.
-      const worker = file('worker.js').replace('__FILES__', () => JSON.stringify(files, null, 2));
+      const worker = file('worker.js')
+        .replace('IS_RENDERED = false', `IS_RENDERED = ${isRendered}`)
+        .replace('__FILES__', () => JSON.stringify(files, null, 2));
       writeFileSync(join(dir, WORKER), `${worker}\n${file('../storage/worker.js')}`);
     },
   };
@@ -56,11 +82,33 @@ export function online() {
     apply: 'build',
     enforce: 'post',
     configResolved: (resolved) => void (config = resolved),
-    writeBundle({ dir }, bundle) {
-      const isPage = Object.keys(bundle).some((name) => name.endsWith('.html'));
-      if (isPage && !isOfApp(WORKER, bundle, config)) writeFileSync(join(dir, WORKER), file('leaving.js'));
+    writeBundle(output, bundle) {
+      const isPage = Object.keys(bundle).some((name) => name.endsWith('.html')) || hasKitStart(bundle, output, config);
+      const isOwn = isOfApp(WORKER, bundle, this.environment?.config ?? config);
+      if (isPage && !isOwn) writeFileSync(join(output.dir, WORKER), file('leaving.js'));
     },
   };
+}
+
+/** The script that registers the worker. Its arguments are source text: an address, and a callback. */
+function registration(worker, registered) {
+  return file('register.js').replace('__REGISTERED__', () => registered).replace('__WORKER__', () => worker);
+}
+
+export const isKit = ({ plugins }) => plugins.some(({ name }) => name.startsWith('vite-plugin-sveltekit'));
+
+/** Whether this is the module that every page of a SvelteKit app loads. An inlined bundle is none. */
+function isKitStart({ isEntry, name }, { format }, config) {
+  return isKit(config) && isEntry && format === 'es' && ['entry/start', 'bundle'].includes(name);
+}
+
+function hasKitStart(bundle, output, config) {
+  return Object.values(bundle).some((chunk) => isKitStart(chunk, output, config));
+}
+
+function packageName({ root }) {
+  const path = join(root, 'package.json');
+  return (existsSync(path) && JSON.parse(readFileSync(path, 'utf8')).name) || 'App';
 }
 
 /** Where the app begins, seen from its page at `path`. */

@@ -14,10 +14,11 @@ async function keep(workers) {
   watch();
   // Browsers ask for a new version a while after a page was loaded, and not at all if it was left before.
   if (app.active) await app.update().catch(() => {});
+  return app;
 }
 
 function tell({ target }) {
   if (target.state === 'redundant') warn('a file failed to download or does not match the build');
 }
 
-if (navigator.serviceWorker) keep(navigator.serviceWorker).catch(({ message }) => warn(message));
+if (navigator.serviceWorker) keep(navigator.serviceWorker).then(__REGISTERED__).catch(({ message }) => warn(message));

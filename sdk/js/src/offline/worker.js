@@ -4,6 +4,12 @@
 /** Each file of the app, and the SHA-256 of what was built. */
 const FILES = __FILES__;
 
+/** Whether a framework renders the pages. They are then not among the files. The plugin sets it. */
+const IS_RENDERED = false;
+
+/** Rendered pages that one version caches. An update fetches all of them again. */
+const PAGES_MAX = 100;
+
 const SCOPE = new URL('./', location.href);
 
 /** The files by where pages look for them: an `index.html` also at its folder. */
@@ -24,7 +30,10 @@ addEventListener('fetch', (event) => {
   const file = PLACES.get(placeOf(url));
   if (file) event.respondWith(kept(file).then((found) => found ?? keepAgain(file, request)));
   // A place within the app, which it shows itself.
-  else if (request.mode === 'navigate') event.respondWith(page(request));
+  else if (request.mode === 'navigate') event.respondWith(IS_RENDERED ? renderedPage(request) : page(request));
+});
+addEventListener('message', (event) => {
+  if (IS_RENDERED && event.data?.type === 'rhizome:offline:page') event.waitUntil(keepPage(event.data.url).catch(() => {}));
 });
 
 /** Where a file is fetched. No more is escaped than must be: not every server reads `%40` as `@`. */
@@ -46,6 +55,56 @@ async function page(request) {
   return found && found.status !== 404 ? found : ((await kept('index.html')) ?? found ?? Response.error());
 }
 
+/** The server's page; without a network, the cached one, or else the start page. */
+async function renderedPage(request) {
+  try {
+    return await fetch(request);
+  } catch {
+    const cache = await caches.open(await version);
+    const find = (url) => cache.match(url, { ignoreVary: true, ignoreSearch: true });
+    // A rendered page works only at its own address.
+    return (await find(request.url)) ?? ((await find(SCOPE)) ? Response.redirect(SCOPE) : Response.error());
+  }
+}
+
+/** By address, the pages that this worker has requested. */
+const requestedPages = new Map();
+
+/** Caches a rendered page once. Rejects if the server cannot be reached. */
+async function keepPage(address) {
+  const url = Object.assign(new URL(address), { search: '', hash: '' }).href;
+  if (!url.startsWith(SCOPE.href)) return;
+  if (!requestedPages.has(url)) requestedPages.set(url, fetchPage(url));
+  await requestedPages.get(url).catch((error) => {
+    requestedPages.delete(url);
+    throw error;
+  });
+}
+
+async function fetchPage(url) {
+  const cache = await caches.open(await version);
+  if ((await cache.match(url, { ignoreVary: true })) || (await pagesIn(cache)).length >= PAGES_MAX) return;
+  // Without cookies, so that nothing of one user outlasts their session.
+  const request = new Request(url, { credentials: 'omit', cache: 'no-cache', redirect: 'manual', headers: { accept: 'text/html' } });
+  const response = await fetch(request);
+  const isPage = response.status === 200 && response.headers.get('content-type')?.startsWith('text/html');
+  if (isPage && !response.headers.get('cache-control')?.includes('no-store')) await cache.put(request, response);
+}
+
+/** The addresses of the rendered pages in a cache. Files are stored without request headers. */
+async function pagesIn(cache) {
+  return (await cache.keys()).filter(({ headers }) => headers.has('accept')).map(({ url }) => url);
+}
+
+/** The start page, and the pages that the earlier versions have. */
+async function keepPages() {
+  await keepPage(SCOPE);
+  for (const name of await caches.keys()) {
+    if (!name.startsWith(PREFIX)) continue;
+    for (const url of await pagesIn(await caches.open(name))) await keepPage(url);
+  }
+}
+
 /** Takes every file, or none: then the version before stays. */
 async function keep() {
   const cache = await caches.open(await version);
@@ -57,6 +116,7 @@ async function keep() {
     if (!file) throw new Error(`cannot cache ${path}: it does not match the build`);
     await cache.put(url, file);
   }));
+  if (IS_RENDERED) await keepPages();
 }
 
 /** A page may clear all caches of its site, also this one. */

@@ -1,19 +1,24 @@
 //! The dev server's cloud peer (`sdk/js/src/dev/cloud.js`): replicas that cannot decrypt, and the
 //! host's side of the space conversation. It has one device key per person, and no quotas.
 
+mod accounts;
+
 use super::{Outcome, hex, invalid, text, unhex};
 use crate::replica::{Clock, Replica};
 use rhizome_api::ApiError;
 use rhizome_block::Gather;
 use rhizome_channel::{Addresses, Answered, Called, Channel, SPACE_STREAM};
 use rhizome_identity::{Acceptance, DeviceId, DeviceKeys, DeviceKind, Genesis, SpaceRule};
+use rhizome_signup::{ACCOUNT_PREFIX, ACCOUNT_STREAM};
 use rhizome_space::{Request, Response};
 use serde_json::{Value as Json, json};
 
 /// The sealing secret of a cloud peer, to which nothing is ever wrapped.
 pub(crate) const NO_SEALING_SECRET: [u8; 32] = [0; 32];
 
-/// An incoming space conversation.
+const UNSUPPORTED: &str = "the dev server does not support this";
+
+/// An incoming space or account conversation.
 pub(super) enum Conversation {
     Handshake(Box<Answered>),
     Open(Box<Channel>),
@@ -29,6 +34,8 @@ impl Replica {
     ) -> Outcome {
         match verb {
             "id" => Ok(self.identity().to_string().into()),
+            "root" => Ok(hex(&self.genesis.root().0)),
+            "transportKey" => Ok(accounts::transport_keys().device_id().to_string().into()),
             "enroll" => self.enroll_cloud_peer(clock),
             "advertise" => {
                 let (device, address) = (text(&arguments["device"])?, text(&arguments["address"])?);
@@ -51,8 +58,7 @@ impl Replica {
 
     /// Adds a cloud peer to this identity, and returns what it must store.
     fn enroll_cloud_peer(&mut self, clock: &mut Clock<'_>) -> Outcome {
-        let halves = [clock().entropy, NO_SEALING_SECRET];
-        let keys = DeviceKeys::from_bytes(&std::array::from_fn(|at| halves[at / 32][at % 32]));
+        let keys = cloud_keys(clock().entropy);
         let joined = self.enroll(clock, keys, DeviceKind::CloudPeer, "cloud")?;
         let mut files = log_json(&joined.founded.genesis, &joined.records);
         files["keys"] = hex(&joined.founded.keys);
@@ -60,7 +66,7 @@ impl Replica {
     }
 
     /// Takes a `packet` of the conversation `socket`; a call without one ends it. Returns the
-    /// `packets` to send, after JavaScript has stored the space `host` or deleted `release`.
+    /// `packets` to send, after JavaScript has stored the identity `host` or deleted `release`.
     fn converse(&mut self, clock: &mut Clock<'_>, arguments: &Json) -> Outcome {
         let socket = arguments["socket"].as_u64().ok_or_else(invalid)?;
         let all = &mut self.spaces.conversations;
@@ -70,7 +76,11 @@ impl Replica {
         let next = match known {
             None => {
                 let called = Called::hear(&packet, &clock().entropy).map_err(|_| invalid())?;
-                let (answered, reply) = called.answer(&self.signing());
+                let keys = match called.name().starts_with(ACCOUNT_PREFIX) {
+                    true => accounts::transport_keys().signing.clone(),
+                    false => self.signing(),
+                };
+                let (answered, reply) = called.answer(&keys);
                 packets.push(reply);
                 Conversation::Handshake(Box::new(answered))
             }
@@ -78,11 +88,19 @@ impl Replica {
                 Conversation::Open(Box::new(answered.finish(&packet).map_err(|_| invalid())?))
             }
             Some(Conversation::Open(mut channel)) => {
-                if let Some((SPACE_STREAM, frame)) = channel.open(&packet).map_err(|_| invalid())? {
-                    let response = self.respond_as_host(clock, channel.peer(), &frame, &mut result);
-                    let response = response.unwrap_or_else(|error| Response::Failed(error.message));
-                    let sealed = channel.seal(SPACE_STREAM, &response.to_bytes());
-                    packets = sealed.map_err(|_| invalid())?;
+                if let Some((stream, frame)) = channel.open(&packet).map_err(|_| invalid())? {
+                    let response = match stream {
+                        SPACE_STREAM => self
+                            .respond_as_host(clock, channel.peer(), &frame, &mut result)
+                            .unwrap_or_else(|error| Response::Failed(error.message))
+                            .to_bytes(),
+                        ACCOUNT_STREAM => self
+                            .respond_to_account(clock, &frame, arguments, &mut result)
+                            .unwrap_or_else(refusal)
+                            .to_bytes(),
+                        _ => return Err(invalid()),
+                    };
+                    packets = channel.seal(stream, &response).map_err(|_| invalid())?;
                 }
                 Conversation::Open(channel)
             }
@@ -104,24 +122,37 @@ impl Replica {
         if state.is_space() {
             return self.respond_as_voter(clock, caller, request);
         }
-        let read = |bytes: &[u8]| Genesis::from_bytes(bytes).map_err(|_| invalid());
         match request {
             _ if !state.is_live(&caller) => return Ok(Response::Refused(SpaceRule::NotOwner)),
             Request::Sponsor { genesis } => {
-                let root = read(&genesis)?.root();
+                let root = Genesis::from_bytes(&genesis).map_err(|_| invalid())?.root();
                 let acceptance = Acceptance::of(&self.keys, root, DeviceKind::CloudPeer);
                 let signature = acceptance.sign(&self.keys.signing);
                 return Ok(Response::Offer { device: self.device(), signature });
             }
-            Request::Host { genesis, records } => {
-                result["host"] = log_json(&genesis, &records);
-                result["host"]["id"] = read(&genesis)?.identity_id().to_string().into();
-            }
+            Request::Host { genesis, records } => result["host"] = host_json(&genesis, &records)?,
             Request::Release { space } => result["release"] = space.to_string().into(),
-            _ => return Ok(Response::Failed("the dev server does not support this".to_owned())),
+            _ => return Ok(Response::Failed(UNSUPPORTED.to_owned())),
         }
         Ok(Response::Done)
     }
+}
+
+fn cloud_keys(signing_secret: [u8; 32]) -> DeviceKeys {
+    let halves = [signing_secret, NO_SEALING_SECRET];
+    DeviceKeys::from_bytes(&std::array::from_fn(|at| halves[at / 32][at % 32]))
+}
+
+fn refusal(error: ApiError) -> rhizome_signup::Response {
+    rhizome_signup::Response::Failed { id: error.id, reason: error.message }
+}
+
+/// An identity or a space for JavaScript to store.
+fn host_json(genesis: &[u8], records: &[impl AsRef<[u8]>]) -> Outcome {
+    let id = Genesis::from_bytes(genesis).map_err(|_| invalid())?.identity_id();
+    let mut host = log_json(genesis, records);
+    host["id"] = id.to_string().into();
+    Ok(host)
 }
 
 fn log_json(genesis: &[u8], records: &[impl AsRef<[u8]>]) -> Json {
