@@ -258,10 +258,12 @@ fn change_meta(
     }
 }
 
-/// Closes an identity if it is open; the next connection opens it.
+/// Closes an identity if it is open; the next connection opens it. One that is being opened has
+/// already read its settings, so this waits for it.
 fn close(node: &Node, home: &IdentityHome) -> Result<(), ApiError> {
-    let id = node.open_in(home).map(|open| open.id());
-    id.map_or(Ok(()), |id| node.close_if(id, |_| true))
+    let id = home.genesis().ok().map(|genesis| genesis.identity_id());
+    let id = id.or_else(|| node.open_in(home).map(|open| open.id()));
+    id.map_or(Ok(()), |id| node.close_if(id, |open| open.home.dir() == home.dir()))
 }
 
 /// Finds a tenant by id, name or id prefix, in that order.

@@ -181,3 +181,22 @@ async fn only_older_released_copies_beyond_the_quota_are_deleted() {
     }
     tokio::join!(host.stop(), pod.stop());
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_quota_that_is_set_while_its_tenant_opens_applies() {
+    let dir = tempfile::tempdir().unwrap();
+    let (host, pod) = (start(&dir, true).await, start(&dir, false).await);
+    let user = User::new(&host, &pod, "Ana");
+    user.admit(&user.sign_up(user.device, &link(&host, 1).code).await).await;
+    assert_eq!(user.host().await, Response::Done);
+    let home = host.home().identity(&user.identity.id());
+    for quota in (2..22).map(|mebibytes| mebibytes << 20) {
+        host.close_if(user.identity.id(), |_| true).unwrap();
+        let (node, tenant) = (host.clone(), home.clone());
+        let opening = tokio::spawn(async move { drop(node.open(&tenant)) });
+        tenants::limit(&host, &home.folder_name(), Some(quota)).unwrap();
+        opening.await.unwrap();
+        assert_eq!(host.open(&home).unwrap().quota.as_ref().unwrap().bytes(), quota);
+    }
+    tokio::join!(host.stop(), pod.stop());
+}
