@@ -16,7 +16,6 @@
 
 mod blocks;
 mod bootstrap;
-mod browser_accounts;
 mod checkpoint_sync;
 mod commands;
 mod complete;

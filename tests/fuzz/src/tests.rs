@@ -71,6 +71,7 @@ const STORED: &[(&str, &str, u32)] = &[
     ("snapshot", "root/replica/fixtures/manifest-snapshot-v1.cbor", 1),
     ("snapshot", "root/replica/fixtures/release-v1.cbor", 1),
     ("snapshot", "root/replica/fixtures/release-v2.cbor", 1),
+    ("snapshot", "root/replica/fixtures/release-v3.cbor", 1),
     ("snapshot", "root/replica/fixtures/checkpoint-sync-request-run-v1.cbor", 1),
     ("snapshot", "root/replica/fixtures/checkpoint-sync-response-offer-v1.cbor", 1),
     ("car", "root/block/fixtures/car-v1.car", 4),

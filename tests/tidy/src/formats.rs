@@ -140,6 +140,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("quarantine.md", "trunk/daemon/node/fixtures/quarantine-hidden-v1.cbor"),
     ("recovery-kit.md", "root/identity/fixtures/recovery-kit.v1.txt"),
     ("release.md", "root/replica/fixtures/release-v2.cbor"),
+    ("release.md", "root/replica/fixtures/release-v3.cbor"),
     ("release.md", "trunk/daemon/node/fixtures/expiry-v1.json"),
     ("run.md", "root/log/fixtures/run-v1.cbor"),
     ("search.md", "trunk/documents/doc/fixtures/search-v1.txt"),

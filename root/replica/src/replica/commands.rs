@@ -512,6 +512,14 @@ impl Replica {
         Some(ControlBody::ChangeVoters(ChangeVoters { generation, voters, base }))
     }
 
+    /// Whether a device of this space may enforce the lower request limit of earlier builds. The
+    /// voter has the statement of every device that ever connected.
+    fn has_earlier_request_limit(&self) -> bool {
+        let is_voter = self.members.state().voters().contains(&self.device());
+        let counts = |device: &DeviceId| !is_voter || self.peers.support_level(device) > 0;
+        self.lacking(Feature::MoreRequests).iter().any(counts)
+    }
+
     /// The record body for a command, or `None` if the change is already in effect.
     pub(super) fn space_body(
         &self,

@@ -219,6 +219,39 @@ impl Replica {
         }
     }
 
+    /// Checks that this device may sign a release of attachments only, and that the hosts read it.
+    ///
+    /// # Errors
+    ///
+    /// Returns the obstacle.
+    pub fn may_release_attachments(&self) -> Result<(), ReleaseObstacle> {
+        let mut outdated = self.lacking(Feature::AttachmentRelease);
+        outdated.retain(|device| self.members.is_cloud_peer(device));
+        if !self.members.may_release_attachments(&self.device()) {
+            Err(ReleaseObstacle::NotAdmin)
+        } else if !outdated.is_empty() {
+            Err(ReleaseObstacle::Unsupported(outdated))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Whether a host may have pruned history for which no trusted checkpoint is known.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn may_strand_new_devices(&self, access: &Access) -> Result<bool> {
+        let start = stored_base(access)?.map(|base| base.seen.i);
+        let Some(start) = start.max(self.releases.pruned_up_to()) else { return Ok(false) };
+        Ok(!self.pins(access)?.iter().any(|(cid, (set, _))| {
+            set.purpose == PinPurpose::Snapshot
+                && set.seen.i >= start
+                && self.members.vouches_for_checkpoints(&set.author)
+                && !self.is_released(cid)
+        }))
+    }
+
     /// Builds of support level 1 ignore the releases of a space.
     fn release_feature(&self) -> Feature {
         if self.members.state().is_space() { Feature::FileSets } else { Feature::Release }

@@ -48,6 +48,13 @@ impl Replica {
         let key = arguments["key"].as_str().map(str::parse).transpose().map_err(|_| invalid())?;
         let (dialling, hello) = Dialling::begin(&name, key, &clock().entropy);
         let (id, request) = (text(&arguments["call"])?.into(), self.request(clock, arguments)?);
+        // The host would only close the connection.
+        if request.to_bytes().len() > rhizome_signup::REQUEST_BYTES_MAX {
+            let message = "the account's device history is too long to send from a browser";
+            return Err(
+                ApiError::new(Problem::TOO_LARGE, message).hint("link a pod, and move there")
+            );
+        }
         let calls = &mut self.account.calls;
         if calls.len() == CALLS_MAX {
             calls.remove(0);

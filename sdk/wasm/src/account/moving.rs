@@ -114,8 +114,8 @@ impl Relay {
 }
 
 impl Replica {
-    /// Advances the copy from the host `old` to `new`, and reports what is `left`. With `finish`, it
-    /// also moves the vote and removes `old` once nothing is left, and then reports `isDone`.
+    /// Advances the copy from the host `old` to `new`, and reports what is `left`. With `finish`,
+    /// it also moves the vote and removes `old` once nothing is left, and then reports `isDone`.
     pub(super) fn advance_move(&mut self, clock: &mut Clock<'_>, arguments: &Json) -> Outcome {
         let (old, new) = (device_id(&arguments["old"])?, device_id(&arguments["new"])?);
         let (replica, control) = (self.engine.replica(), self.engine.replica().control());

@@ -45,10 +45,7 @@ pub(crate) async fn follow_keyring(node: Node, identity: Arc<Identity>) {
                     tracing::warn!(%error, "cannot restore a keyring entry");
                 }
             }
-            let is_waiting = retire_browsers(&*identity).await.unwrap_or_else(|error| {
-                tracing::warn!(%error, "cannot remove a browser that signed out");
-                false
-            });
+            let is_waiting = retire_browsers(&*identity).await == Ok(true);
             sleep(KEYRING_INTERVAL).await;
             if !is_waiting {
                 let _ = pulse.changed().await;
@@ -59,7 +56,7 @@ pub(crate) async fn follow_keyring(node: Node, identity: Arc<Identity>) {
 }
 
 /// Retires the browsers that have signed out. Returns whether one of them is still connected: it
-/// may yet withdraw its notice.
+/// may yet withdraw its notice. Fails only if the identity is closing.
 async fn retire_browsers(identity: &dyn rhizome_handlers::Platform) -> Result<bool, ApiError> {
     let mut is_waiting = false;
     for (device, is_connected) in identity.look(|it, _| other_browsers(it)).await? {
@@ -69,8 +66,10 @@ async fn retire_browsers(identity: &dyn rhizome_handlers::Platform) -> Result<bo
         let tick = identity.tick();
         if is_connected {
             is_waiting = true;
-        } else if let Some(next) = identity.look(move |it, _| retirement(it, tick, device)).await? {
-            space::command(identity, next).await?;
+        } else if let Some(next) = identity.look(move |it, _| retirement(it, tick, device)).await?
+            && let Err(error) = identity.command(next).await?
+        {
+            tracing::warn!(%error, "cannot remove a browser that signed out");
         }
     }
     Ok(is_waiting)

@@ -23,8 +23,9 @@ pub const ACCOUNT_PREFIX: &str = "account.";
 /// The name to dial while the identity is unknown.
 pub const LOOKUP_NAME: &str = "account.rhizome";
 
-/// Maximum size of an encoded [`Request`], whose sender may be anyone.
-pub const REQUEST_BYTES_MAX: usize = 256 << 10;
+/// Maximum size of an encoded [`Request`], whose sender may be anyone. A move sends the whole
+/// control log, which grows by 2 kB with each sign-in and sign-out.
+pub const REQUEST_BYTES_MAX: usize = 1000 << 10;
 
 /// Maximum number of passkeys per account. They are stored outside its quota.
 pub const PASSKEYS_MAX: usize = 8;

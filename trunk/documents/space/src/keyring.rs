@@ -189,7 +189,8 @@ impl Entry {
     }
 
     /// Whether only browsers that signed out have left the identity since this key was made.
-    pub(crate) fn is_known_to_signed_out(&self, person: &Person, public: &DeviceId) -> bool {
+    #[must_use]
+    pub fn is_known_to_signed_out(&self, person: &Person, public: &DeviceId) -> bool {
         let key = self.keys.get(&public.to_string());
         key.is_some_and(|key| person.signed_out_epochs.contains(&key.epoch))
     }

@@ -12,7 +12,9 @@ use std::time::Duration;
 pub(super) const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Total size of the requests on one connection, whose caller may be anyone.
-const REQUESTS_BYTES_MAX: u64 = 4 * REQUEST_BYTES_MAX as u64;
+const REQUESTS_BYTES_MAX: u64 = 1 << 20;
+
+const _: () = assert!((REQUEST_BYTES_MAX as u64) < REQUESTS_BYTES_MAX);
 
 /// Responds to requests until the browser disconnects.
 pub(super) async fn converse(

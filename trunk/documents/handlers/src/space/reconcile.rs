@@ -17,11 +17,17 @@ const RETRY_MAX: Duration = Duration::from_secs(60);
 /// How often a healthy membership is checked, for example to reopen it after a disk failure.
 const IDLE_INTERVAL: Duration = Duration::from_secs(600);
 
+/// How long a rekey that is not urgent waits for the keyring to be confirmed.
+const STORE_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// More steps than enrolling, registering and rekeying take together.
 const STEPS_MAX: usize = 8;
 
 /// After this time, a join that the voter does not know is no longer in progress on any device.
 const PENDING_MS_MAX: u64 = 24 * 60 * 60 * 1000;
+
+const KEY_NOT_STORED: &str =
+    "a device that signed out keeps its access until this device's changes are confirmed";
 
 impl Membership {
     /// Reconciles whenever the slot is woken, and retries after a failure. Never returns.
@@ -67,6 +73,12 @@ impl Membership {
                 None => return self.tidy(&person, &entry).await,
                 Some(Step::Save(changed)) => self.save(&changed, Some(&entry)).await?,
                 Some(Step::Rekey(rekey)) => {
+                    if entry.is_known_to_signed_out(&person, &rekey.0.device_id())
+                        && !self.is_keyring_stored().await
+                    {
+                        self.tidy(&person, &entry).await?;
+                        return Err(ApiError::new(Problem::NOT_CONFIRMED, KEY_NOT_STORED));
+                    }
                     self.rekey(rekey.0, rekey.1).await.map_err(|error| {
                         let message =
                             format!("removed devices still have access: {}", error.message);
@@ -185,9 +197,20 @@ impl Membership {
             let plan = space.and_then(|space| plan_eviction(person, entry, space, &idle, now_ms));
             let Some((changed, rekey)) = plan else { break };
             self.save(&changed, Some(entry)).await?;
+            if !self.is_keyring_stored().await {
+                break;
+            }
             return self.petition(&key, &rekey).await.map(|_| true);
         }
         Ok(false)
+    }
+
+    /// Waits briefly until the identity's peers have a new member key. A rekey that is not urgent
+    /// needs this: a full host refuses the key but not the rekey, and this device may be erased.
+    async fn is_keyring_stored(&self) -> bool {
+        let identity = &*self.platform().identity();
+        identity.timeout(STORE_TIMEOUT, self.soon(identity, Replica::has_settled)).await
+            == Some(true)
     }
 
     /// Submits a rekey. An owner records it on this device, because the voter may be the lost one.
