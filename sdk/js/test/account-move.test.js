@@ -35,7 +35,7 @@ test("a new device moves the account with its space, passkey, handle and others'
   const [laptop, bens] = [emptyFolder(t), emptyFolder(t)];
   const [ana, ben] = [await newAccount(t, from, laptop), await newAccount(t, from, bens)];
   const { kit } = ana;
-  const hasPrivate = await post(ana.pod, [12e6, ...Array(12).fill(1e3)]);
+  const hasPrivate = await post(ana.pod, [9e6, ...Array(12).fill(1e3)]);
   await ana.pod.forgetHistory();
   const trip = await ana.pod.spaces.create('Trip');
   const hasShared = await post(await ben.pod.spaces.join(await trip.invite()), [3e6, 1e3]);

@@ -50,7 +50,9 @@ test('many sign-ins and sign-outs leave one device, both spaces and an open invi
   }
   await eventually(() => dataOf(band.connect(APP)), { round: rounds });
   await eventually(async () => dataOf((await ben.pod.spaces.open('Trip')).connect(APP)), { round: rounds });
-  await (await ana.signIn('last')).forgetHistory();
+  const last = await ana.signIn('last');
+  await last.forgetHistory();
+  if (LONG) await last.account.move((await (await signupHost(t)).newLink()).url, ana.kit);
 });
 
 test('devices that were erased offline give way in a space, and a connected one stays', { skip }, async (t) => {
@@ -110,6 +112,36 @@ test('a pod removes a linked browser that has signed out', { skip }, async (t) =
   const live = async () => (await native.ask('device.list', {})).devices.filter((it) => !it.removed).map((it) => it.name);
   await eventually(live, ['laptop']);
   assert.equal((await native.ask('data.get', { app: APP, path: 'notes/plan' })).document.fields.n, 1);
+});
+
+test('a full host neither prevents signing out nor loses the key of a space', { skip }, async (t) => {
+  const { host, newLink, tenants } = await signupHost(t);
+  const { pod, signIn } = await newAccount(t, (await newLink()).url);
+  const [[{ id: tenant }], trip] = [await tenants(), await pod.spaces.create('Trip')];
+  await trip.connect(APP).doc('notes/plan').set({ file: await trip.uploadAttachment(randomBytes(15e5)), n: 1 });
+  const other = await signIn('other');
+  await eventually(() => ownDevices(trip), 2);
+  await Promise.all([pod, trip, other].map(uploaded));
+  await pod.erase();
+  await other.close();
+  const read = async (pod) => (await dataOf((await pod.spaces.open('Trip')).connect(APP)))?.n;
+
+  // The removal asks for a new member key, which the full host does not store.
+  await host.ask('admin.tenant.quota', { tenant, quota_bytes: 1 << 20 });
+  const stuck = await signIn('stuck');
+  await eventually(() => read(stuck), 1);
+  await eventually(async () => (await stuck.ask('replica.overview', '{}')).unsent, 2);
+  await assert.rejects(stuck.erase(), /unsynced/);
+  await stuck.erase({ force: true });
+
+  await host.ask('admin.tenant.quota', { tenant, quota_bytes: 8 << 20 });
+  const last = await signIn('last');
+  await eventually(() => read(last), 1);
+  await eventually(async () => ownDevices(await last.spaces.open('Trip')), 2);
+  await uploaded(last);
+  await host.ask('admin.tenant.quota', { tenant, quota_bytes: 1 << 20 });
+  await eventually(async () => (await last.status()).hostFull, true);
+  await last.erase();
 });
 
 test('the checkpoints of signed-out devices do not fill the quota', { skip: skip || nightly }, async (t) => {

@@ -1,12 +1,15 @@
-// An account on phones alone: sign-up, words, a passkey, linking, removal and signing in.
+// An account on phones alone: sign-up, words, a passkey, linking, removal, signing in, inviting by
+// handle, the quota, an export and a change of server.
 
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { skip } from './browser.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { approve, launchFor, newPhone } from './phone.js';
-import { until } from './pod.js';
+import { Pod, until } from './pod.js';
+import { freePort } from './ports.js';
 import { LONG, runSteps } from './steps.js';
 
 const APP = 'https://pods.test/app/';
@@ -14,11 +17,15 @@ const APP = 'https://pods.test/app/';
 test('an account needs only a phone', { skip: skip || skipHttps }, async (t) => {
   const host = await startHost(t, await buildApp());
   const { url } = await host.run('admin', 'signup', 'create', '--count', '1');
+  const port = await freePort();
+  const settings = { host: true, browsers: `127.0.0.1:${port}`, advertise: ['wss://static.test'] };
+  const other = await Pod.configured(t, settings, '--tls-cert', host.cert, '--tls-key', host.key);
   const browser = await launchFor(t, host);
-  const open = () => newPhone(t, browser, { 'pods.test': host.port });
+  const open = () => newPhone(t, browser, { 'pods.test': host.port, 'static.test': port });
   const steps = [signUp, saveWords, addPasskey, ...(LONG ? [linkAndRemove] : []), signInByPasskey];
-  const more = LONG ? [signInAgainByWords, manage, createSpace] : [];
-  await runSteps(t, [...steps, ...more], { host, url, phone: await open(), tablet: LONG && (await open()) });
+  const more = [...(LONG ? [signInAgainByWords, manage] : []), createSpace, inviteByHandle, exportData, move];
+  const world = { t, host, other, url, open, phone: await open(), tablet: LONG && (await open()) };
+  await runSteps(t, [...steps, ...more], world);
 });
 
 async function signUp({ url, phone }) {
@@ -101,6 +108,9 @@ async function signInByPasskey({ phone }) {
   await phone.field('Confirm it is you with').selectOption('passkey');
   await phone.click('Sign in');
   await seesBookmark(phone);
+  await phone.go('Account');
+  await phone.sees(/kB of 104.9 MB used/);
+  await phone.control('Remove First device').waitFor({ state: 'detached' });
 }
 
 async function signInAgainByWords({ tablet, words }) {
@@ -111,17 +121,25 @@ async function signInAgainByWords({ tablet, words }) {
   await seesBookmark(tablet);
 }
 
-async function manage({ phone, words }) {
+async function manage({ open, phone, words }) {
+  // Removing one of three admins needs the words.
+  const third = await open();
+  await third.page.goto(APP);
+  await third.click('Sign in');
+  await third.fill({ 'Your name': 'Ana', 'Recovery words': words });
+  await third.click('Sign in');
+  await seesBookmark(third);
   await phone.go('Account');
-  const removal = await phone.openDialog('Remove First device', 'Remove First device?');
+  const buttons = phone.root.getByRole('button', { name: /^Remove (?!Ana)/ });
+  await until('both other admins are listed', async () => (await buttons.count()) === 2);
+  const name = await buttons.first().getAttribute('aria-label');
+  const removal = await phone.openDialog(name, `${name}?`);
   await removal.click('Remove');
   await removal.fill({ 'Recovery words': words });
   await removal.audit('account-remove');
   await removal.click('Remove');
   await phone.confirm('Remove Ana', 'Remove Ana?', 'Remove');
   await phone.sees('No passkey');
-  await phone.confirm('Free up space', 'Delete history?', 'Delete history');
-  await seesBookmark(phone);
 }
 
 async function createSpace({ host, phone }) {
@@ -131,6 +149,42 @@ async function createSpace({ host, phone }) {
   await form.click('Create');
   const tenants = async () => (await host.run('admin', 'tenant', 'list')).tenants;
   await until('the space is hosted', async () => (await tenants()).length === 2);
+}
+
+/** The handle is on another origin than the app. */
+async function inviteByHandle({ t, other, phone }) {
+  const cleo = await Pod.withIdentity(t, 'Cleo');
+  await cleo.run('peer', 'add', (await other.run('admin', 'invite', 'create')).url);
+  const { handle } = await cleo.run('space', 'handle', 'cleo');
+  const form = await phone.openDialog('Invite', 'Invite to Trip');
+  await form.fill({ Handle: handle });
+  await form.click('Create invite');
+  await form.sees('Sent to cleo@static.test');
+  await form.click('Done');
+  const { items } = await cleo.run('space', 'inbox');
+  assert.equal((await cleo.run('space', 'accept', items[0].id)).members.length, 2);
+}
+
+async function exportData({ phone }) {
+  await phone.go('Settings');
+  const archive = await (await phone.openDialog('Export your data')).download('Export');
+  const script = "import sys, zipfile; z = zipfile.ZipFile(sys.argv[1]); print(z.namelist(), z.read('documents.jsonl'))";
+  assert.match(execFileSync('python3', ['-c', script, archive], { encoding: 'utf8' }), /spaces\/Trip.*Lentil soup/);
+}
+
+async function move({ other, phone, words }) {
+  await phone.go('Account');
+  const question = await phone.openDialog('Free up space', 'Delete history?');
+  await question.click('Delete history');
+  await question.root.waitFor({ state: 'hidden' });
+  const form = await phone.openDialog('Change server', 'Change your server');
+  await form.fill({ 'Sign-up link': (await other.run('admin', 'signup', 'create')).url, 'Recovery words': words });
+  if (LONG) await form.audit('account-move');
+  await form.click('Move my account');
+  await form.sees('Your account is now at static.test');
+  await form.click('Done');
+  await phone.sees('An encrypted copy of your data is at static.test');
+  assert.equal((await other.run('admin', 'tenant', 'list')).tenants.length, 3);
 }
 
 async function seesBookmark(tab) {

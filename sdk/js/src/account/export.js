@@ -10,10 +10,9 @@
 import { downloadAttachment } from '../attachments.js';
 import { RhizomeError } from '../error.js';
 import { Files } from '../files/files.js';
-import { inSpace } from '../spaces/backend.js';
 import { TAGS, decode } from '../values.js';
 import { Sha256 } from './sha256.js';
-import { step, until } from './steps.js';
+import { spaceOf, step, until } from './steps.js';
 import { zip } from './zip.js';
 
 /** Its documents are the versions of synced files, which are exported as folders instead. */
@@ -73,7 +72,7 @@ class Exporter {
   async prepare() {
     await this.#attempt('the latest private documents', () => untilComplete(this.#pod));
     for (const { id, name, state } of (await this.#pod.ask('space.list', '{}')).spaces) {
-      const replica = inSpace(this.#pod, id);
+      const replica = spaceOf(this.#pod, id);
       if (!(await this.#attempt(`space ${name}`, () => replica.status()))) continue;
       this.#spaces.set(id, { name, replica });
       if (state !== 'removed') await this.#attempt(`the latest documents of space ${name}`, () => untilComplete(replica));
@@ -98,7 +97,7 @@ class Exporter {
     /** @param {Exported} document */
     const sourceOf = ({ app, path }) => bound.find((it) => it.app === app && `${path}/`.startsWith(`${it.path}/`))?.space;
     for (const source of [undefined, ...new Set(bound.map(({ space }) => space))]) {
-      for await (const document of documents(source ? inSpace(this.#pod, source) : this.#pod)) {
+      for await (const document of documents(source ? spaceOf(this.#pod, source) : this.#pod)) {
         if (sourceOf(document) === source) yield document;
       }
     }

@@ -10,10 +10,9 @@
  */
 /** @typedef {MoveOptions & { kit: string, warnings: string[] }} Context */
 import { RhizomeError } from '../error.js';
-import { inSpace } from '../spaces/backend.js';
 import { call, knownHosts, ownHost, parseLink } from './host.js';
 import { wordsOf } from './passkeys.js';
-import { pause, step, untilStored, untilSynced, unreachable } from './steps.js';
+import { pause, spaceOf, step, untilStored, untilSynced, unreachable } from './steps.js';
 
 /** Both hosts must be connected within this time. */
 const CONNECT_MS = 25_000;
@@ -75,7 +74,7 @@ async function moveSpaces(pod, account, context) {
       context.warnings.push(`space ${name} stays at the old host, because you no longer own it`);
     });
     if (!hosts) continue;
-    const transfer = { ...hosts, replica: inSpace(pod, id), space: name };
+    const transfer = { ...hosts, replica: spaceOf(pod, id), space: name };
     await copy(transfer, context, false);
     await step(pod, 'handOverSpace', { id, new: hosts.new });
     await copy(transfer, context, true);

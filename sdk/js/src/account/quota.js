@@ -4,9 +4,8 @@
 /** @import { SpaceInfo } from '../spaces/index.js' */
 /** @import { Replica } from './steps.js' */
 import { RhizomeError } from '../error.js';
-import { inSpace } from '../spaces/backend.js';
 import { call, ownHost } from './host.js';
-import { step, until } from './steps.js';
+import { spaceOf, step, until } from './steps.js';
 
 /** A full host may confirm no more writes, or lack a manifest. Neither must prevent freeing it. */
 const WAIT_MS = 15_000;
@@ -40,7 +39,7 @@ export async function freeQuota(pod, space) {
 
 /** @param {OpenPod} pod @param {SpaceInfo} info @param {boolean} [isOptional] Whether to skip another's space. */
 async function release(pod, { id, name }, isOptional) {
-  const space = inSpace(pod, id);
+  const space = spaceOf(pod, id);
   try {
     await until(space, 'the latest changes', async () => true);
     const { role, hosted } = await pod.ask('space.show', JSON.stringify({ space: id }));

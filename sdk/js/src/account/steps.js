@@ -3,6 +3,7 @@
 /** @import { OpenPod } from '../open-pod.js' */
 /** @typedef {Pick<OpenPod, 'ask' | 'status'>} Replica The identity's, or that of a space. */
 import { RhizomeError } from '../error.js';
+import { inSpace } from '../spaces/backend.js';
 
 const POLL_MS = 100;
 const SYNC_TIMEOUT_MS = 60_000;
@@ -15,6 +16,9 @@ export const pause = () => new Promise((resolve) => setTimeout(resolve, POLL_MS)
 
 /** @param {Replica} pod @param {string} verb @param {object} fields */
 export const step = (pod, verb, fields = {}) => pod.ask(`account.${verb}`, JSON.stringify(fields));
+
+/** @param {OpenPod} pod @param {string} id @returns {Replica} */
+export const spaceOf = (pod, id) => inSpace(/** @type {never} */ (pod), id);
 
 export function unreachable(message = 'cannot reach the host') {
   const hint = 'check the connection and try again';

@@ -99,6 +99,7 @@ function Move({ account, close }: AccountProps & { close(): void }) {
       <Form submit="Done" onSubmit={close}>
         <p>Your account is now at {done.server}. Write that address next to your recovery words.</p>
         <p>Open your other devices once, and send new links for any invites that were still open.</p>
+        <p>If your old server delivers this app, install it from the new one and sign in there.</p>
         {done.warnings.map((warning) => (
           <Notice key={warning} tone="warn">
             {capitalize(warning)}.
