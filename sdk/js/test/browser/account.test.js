@@ -131,8 +131,9 @@ test('sign up, share, link, remove, prune, erase, sign in and add a pod', { skip
   await prune(second, tenants);
   const phone = (await account(second, 'devices')).find((device) => device.this).id;
   await first.evaluate(() => rhizome.erase({ force: true }));
-  // It refuses while a background write to the keyring is unsent.
-  await eventually(() => second.evaluate(() => rhizome.erase()), undefined);
+  // Erased offline, it stays in the account as a third admin.
+  await eventually(() => second.evaluate(async () => (await rhizome.status()).settled), true);
+  await second.evaluate(() => rhizome._setOnline(false).then(() => rhizome.erase({ force: true })));
 
   await second.evaluate(() => open().then(() => db.doc('notes/draft').set({ body: 'local' })));
   await signIn(second, { link, kit });

@@ -10,7 +10,7 @@ import ts from 'typescript';
 import { absolute, programOf } from './compiler.js';
 
 /** Interfaces that only the SDK implements. Like classes, they may gain required members. */
-const HANDLES = ['Cluster', 'Space'];
+const HANDLES = ['Account', 'Cluster', 'Space'];
 
 /**
  * Comparing these overflows the compiler's stack, so their members only have to exist. The
