@@ -7,7 +7,7 @@ use super::session::{Inbox, Outbox, Session};
 use super::{POLL_INTERVAL, PROGRESS_BYTES, Transfer, stalled};
 use rhizome_api::peer::PeerMoveEvent;
 use rhizome_api::{ApiError, Problem};
-use rhizome_block::Cid;
+use rhizome_block::{Cid, peek_kind};
 use rhizome_home::clock;
 use rhizome_log::LogId;
 use rhizome_node::Identity;
@@ -59,18 +59,21 @@ impl Bridge {
         old.outbox.send(&Message::Damaged { parts: Vec::new() }).await?;
         new.outbox.send(&Message::Hello(old.hello.clone())).await?;
         let link = new.inbox.link().clone();
-        let (mut offers, requests) = Offers::new();
+        let ((mut offers, requests), (mut probe, probes)) = (Offers::new(), OrderProbe::new());
         let finished = async {
             let (mut progressed, mut last, mut wanted) = (Instant::now(), None, None);
             while progressed.elapsed() < Timing::get().stall {
                 tokio::time::sleep(POLL_INTERVAL).await;
-                if wanted.is_none() && source.borrow().is_complete {
+                if wanted.is_none() && source.borrow().last_read.is_some() {
                     let mut all = source.borrow().clone();
                     all.sets.retain(|set| !corrupt.contains(set));
                     wanted = Some(all.without_garbage(transfer.identity).await?);
                 }
+                if let Some(wanted) = &wanted {
+                    copy.send_modify(|copy| probe.advance(copy, wanted.order));
+                }
                 let left = wanted.as_ref().map(|wanted| copy.borrow().lacks(wanted));
-                if let Some(wanted) = wanted.take_if(|_| left == Some(0)) {
+                if let Some(wanted) = wanted.take_if(|_| left == Some(0) && !probe.is_in_flight) {
                     return Ok(wanted.sets);
                 }
                 if let Some(wanted) = &wanted {
@@ -84,10 +87,9 @@ impl Bridge {
             }
             Err(stalled())
         };
-        let to_old = forward(&mut new.inbox, &mut old.outbox, &copy, Some(requests));
         let sets = tokio::select! {
-            Err(error) = forward(&mut old.inbox, &mut new.outbox, &source, None) => Err(error),
-            Err(error) = to_old => Err(error),
+            Err(error) = forward(&mut old.inbox, &mut new.outbox, &source, probes) => Err(error),
+            Err(error) = forward(&mut new.inbox, &mut old.outbox, &copy, requests) => Err(error),
             sets = finished => sets,
         };
         self.copied = Vec::from_iter(sets?);
@@ -122,11 +124,11 @@ fn take_random(cids: &mut Vec<Cid>) -> Option<Cid> {
 /// missing sets from the old host, and [`forward`] turns each response into an offer.
 struct Offers {
     unacknowledged: BTreeSet<Cid>,
-    requests: mpsc::Sender<Cid>,
+    requests: mpsc::Sender<Part>,
 }
 
 impl Offers {
-    fn new() -> (Self, mpsc::Receiver<Cid>) {
+    fn new() -> (Self, mpsc::Receiver<Part>) {
         let (requests, receiver) = mpsc::channel(OFFERS_MAX);
         (Self { unacknowledged: BTreeSet::new(), requests }, receiver)
     }
@@ -134,9 +136,35 @@ impl Offers {
     fn refill(&mut self, wanted: &BTreeSet<Cid>, held: &BTreeSet<Cid>) {
         self.unacknowledged.retain(|set| !held.contains(set));
         for set in wanted.difference(held).take(OFFERS_MAX) {
-            if !self.unacknowledged.contains(set) && self.requests.try_send(*set).is_ok() {
+            let manifest = Part::Block { cid: *set };
+            if !self.unacknowledged.contains(set) && self.requests.try_send(manifest).is_ok() {
                 self.unacknowledged.insert(*set);
             }
+        }
+    }
+}
+
+/// A voter gets the order through Raft, and rarely reports its position to another voter. If the
+/// new host and this device both vote, the bridge must therefore ask for the last entry.
+struct OrderProbe {
+    requests: mpsc::Sender<Part>,
+    /// Its response must arrive before the session is used for other reads.
+    is_in_flight: bool,
+}
+
+impl OrderProbe {
+    fn new() -> (Self, mpsc::Receiver<Part>) {
+        let (requests, receiver) = mpsc::channel(1);
+        (Self { requests, is_in_flight: false }, receiver)
+    }
+
+    fn advance(&mut self, copy: &mut Inventory, wanted: u64) {
+        if let Some(was_found) = copy.last_read.take() {
+            self.is_in_flight = false;
+            copy.order = copy.order.max(if was_found { wanted } else { 0 });
+        }
+        if !self.is_in_flight && copy.order < wanted {
+            self.is_in_flight = self.requests.try_send(Part::Entry { i: wanted }).is_ok();
         }
     }
 }
@@ -145,13 +173,13 @@ async fn forward(
     from: &mut Inbox,
     to: &mut Outbox,
     inventory: &watch::Sender<Inventory>,
-    mut requests: Option<mpsc::Receiver<Cid>>,
+    mut requests: mpsc::Receiver<Part>,
 ) -> Result<Infallible, ApiError> {
     loop {
         let message = tokio::select! {
             message = from.next() => message?,
-            Some(cid) = async { requests.as_mut()?.recv().await } => {
-                to.send(&Message::Damaged { parts: vec![Part::Block { cid }] }).await?;
+            Some(part) = requests.recv() => {
+                to.send(&Message::Damaged { parts: vec![part] }).await?;
                 continue;
             }
         };
@@ -159,7 +187,9 @@ async fn forward(
         if may_forward(&message) {
             to.send(&message).await?;
         } else if let Message::Copies { blocks } = message {
-            for (_, manifest) in blocks {
+            for (_, manifest) in
+                blocks.into_iter().filter(|it| peek_kind(&it.1) == Some("manifest"))
+            {
                 to.send(&Message::Offer { manifest }).await?;
             }
         }
@@ -194,7 +224,8 @@ struct Inventory {
     order: u64,
     heads: BTreeMap<LogId, u64>,
     sets: BTreeSet<Cid>,
-    is_complete: bool,
+    /// Whether the last read found its block. The first response also ends the inventory.
+    last_read: Option<bool>,
 }
 
 impl Inventory {
@@ -219,7 +250,7 @@ impl Inventory {
                 *head = run.signature.head.seq.max(*head);
             }
             Message::Kept { pins } => self.sets.extend(pins),
-            Message::Copies { .. } => self.is_complete = true,
+            Message::Copies { blocks } => self.last_read = Some(!blocks.is_empty()),
             _ => {}
         }
     }
@@ -245,5 +276,27 @@ impl Inventory {
         let events = wanted.heads.iter().map(|(log, head)| head.saturating_sub(held(log)));
         let sets = wanted.sets.difference(&self.sets).count() as u64;
         events.chain([sets, wanted.order.saturating_sub(self.order)]).fold(0, u64::saturating_add)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_order_that_the_new_host_does_not_report_is_read_from_it() {
+        let (mut probe, mut requests) = OrderProbe::new();
+        let wanted = Inventory { order: 32, ..Inventory::default() };
+        let mut copy = Inventory { order: 31, ..Inventory::default() };
+        let entry = rhizome_block::Block::raw(vec![1]);
+        for blocks in [Vec::new(), vec![(entry.cid, entry.bytes.into())]] {
+            (0..3).for_each(|_| probe.advance(&mut copy, wanted.order));
+            assert!(matches!(requests.try_recv(), Ok(Part::Entry { i: 32 })));
+            assert!(requests.try_recv().is_err() && probe.is_in_flight);
+            assert_eq!(copy.lacks(&wanted), 1);
+            copy.update(&Message::Copies { blocks });
+        }
+        probe.advance(&mut copy, wanted.order);
+        assert_eq!((copy.lacks(&wanted), probe.is_in_flight), (0, false));
     }
 }
