@@ -208,6 +208,7 @@ async function bringAlong(disk, pod) {
     if (blocks.length === 0) await write();
     else if (pod.disk.blocks) await pod.disk.blocks.copy(disk.blocks, blocks, () => pod.disk.flush(), write);
     else throw told(new DOMException('cannot copy the attachments', 'QuotaExceededError'));
+    if (data.leftOut() > 0) console.error(`Rhizome: ${data.leftOut()} attachments were not carried over, because only the earlier account's host has them.`);
     const split = data.splitDocuments();
     if (split) console.warn(SPLIT + split);
     await pod.write('keyring.rewrap', { keyFile: toHex(keys) });

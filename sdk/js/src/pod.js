@@ -411,6 +411,8 @@ export class Pod {
       if (typeof error !== 'string') console.error(error);
     }
     this.#changed();
+    // Only the index records that a peer has acknowledged an upload.
+    this.#rest();
   }
 
   /** The identity's public genesis record, as a JSON response. */

@@ -31,6 +31,11 @@ pub(crate) struct Transfers {
 }
 
 impl Transfers {
+    /// The disk has refused a write, so an upload that does not fit must not keep it full.
+    pub(crate) fn note_refused_write(&mut self) {
+        self.store.iter_mut().for_each(store::Attached::abandon_uploads);
+    }
+
     /// Starts to read a block from the block store, and returns whether it is there.
     fn load(&mut self, cid: Cid) -> bool {
         self.store.as_mut().is_some_and(|store| store.load(cid))
@@ -136,21 +141,21 @@ impl Replica {
     }
 
     /// Copies an attachment from before linking. References carry their keys, so they stay valid.
-    /// JavaScript has copied the blocks that were in a block store.
+    /// JavaScript has copied the blocks that were in a block store. Returns whether it is whole.
     pub(crate) fn copy_attachment(
         &mut self,
         clock: &mut Clock<'_>,
         from: &Self,
         stored: Stored,
-    ) -> Result<(), ApiError> {
+    ) -> Result<bool, ApiError> {
         for &cid in &stored.set.cids {
             if !self.stores_all(&[cid]) {
                 // A corrupt or evicted attachment must not hold up the documents.
-                let Some(bytes) = from.stored_block(&cid)? else { return Ok(()) };
+                let Some(bytes) = from.stored_block(&cid)? else { return Ok(false) };
                 self.keep_blocks(clock, vec![Block { cid, bytes }])?;
             }
         }
-        self.pin_set(clock, stored.set)
+        self.pin_set(clock, stored.set).map(|()| true)
     }
 
     /// Pins the released uploads that this device still refers to, so that they replicate again.

@@ -26,6 +26,7 @@ pub struct EarlierData {
     attachments: Vec<Stored>,
     /// A line for each document that was stored in parts.
     split: String,
+    left_out: u32,
 }
 
 impl EarlierData {
@@ -35,12 +36,17 @@ impl EarlierData {
         // They are taken from the end, and the events of a stream must be written in id order.
         rest.reverse();
         let attachments = earlier.stored_attachments()?;
-        Ok(Self { earlier, rest, attachments, split: String::new() })
+        Ok(Self { earlier, rest, attachments, split: String::new(), left_out: 0 })
     }
 
     /// The blocks of its uploads.
     pub fn blocks(&self) -> impl Iterator<Item = &rhizome_block::Cid> {
         self.attachments.iter().flat_map(|attachment| &attachment.set.cids)
+    }
+
+    /// The number of uploads so far that only the earlier identity's peers have.
+    pub const fn left_out(&self) -> u32 {
+        self.left_out
     }
 
     /// Whether changes are missing among them.
@@ -62,7 +68,9 @@ impl Replica {
         data: &mut EarlierData,
     ) -> Result<bool, ApiError> {
         if let Some(attachment) = data.attachments.pop() {
-            return self.copy_attachment(clock, &data.earlier, attachment).map(|()| true);
+            let is_whole = self.copy_attachment(clock, &data.earlier, attachment)?;
+            data.left_out += u32::from(!is_whole && data.earlier.identity() != self.identity());
+            return Ok(true);
         }
         let (mut writes, mut bytes) = (Vec::new(), 0);
         for _ in 0..AT_ONCE {

@@ -293,6 +293,7 @@ impl Replica {
     /// there is no room. Listeners hear what is gone.
     pub fn read_again(&mut self, clock: &mut Clock<'_>) -> Result<(), ApiError> {
         self.is_doubtful = true;
+        self.transfers.note_refused_write();
         // The index knows what the disk never kept.
         self.index.clear();
         self.saved = Saving::default();

@@ -36,6 +36,7 @@ const USE_PRECISION_MS = 3_600_000;
  * @property {(write: (stores: Stores) => void, undo: () => void, done: () => void) => void} enqueue
  *   Adds a change to the journal's next transaction.
  * @property {(write: (stores: Stores) => void) => Promise<void>} change Runs a transaction now.
+ * @property {Database['change']} delete The same for one that only deletes.
  * @property {(cid: string) => Promise<Uint8Array | undefined>} read
  *
  * @typedef {object} Owner
@@ -175,14 +176,20 @@ export class BlockStore {
   /** @param {string[]} cids */
   async #delete(cids) {
     if (cids.length === 0) return;
+    const before = cids.map((cid) => this.#info.get(cid));
     for (const cid of cids) this.#set(cid, undefined);
     this.#owner?.evicted();
-    await this.#database.change(({ blocks, blockInfo }) => {
-      for (const cid of cids) {
-        blocks.delete(cid);
-        blockInfo.delete(cid);
-      }
-    });
+    try {
+      await this.#database.delete(({ blocks, blockInfo }) => {
+        for (const cid of cids) {
+          blocks.delete(cid);
+          blockInfo.delete(cid);
+        }
+      });
+    } catch (error) {
+      cids.forEach((cid, at) => this.has(cid) || this.#set(cid, before[at]));
+      throw error;
+    }
   }
 
   #evictable() {

@@ -267,6 +267,7 @@ export class BrowserDisk extends Host {
         this.#changes.at(-1).written = written;
       },
       change: async (write) => this.#change(['identity', ...BLOCK_STORES], 'relaxed', write),
+      delete: async (write) => this.#change(['identity', ...BLOCK_STORES], 'relaxed', write, true),
       read: async (cid) => this.#reconnecting(() => read(cid)),
     }, info);
   }
@@ -686,8 +687,11 @@ export class BrowserDisk extends Host {
     }
   }
 
-  /** Changes stores, unless another page has opened the files since: then they are that one's. */
-  async #change(names, durability, write) {
+  /**
+   * Changes stores, unless another page has opened the files since: then they are that one's.
+   * A full storage accepts a transaction only if it `onlyDeletes`, so that one does not name the writer.
+   */
+  async #change(names, durability, write, onlyDeletes = false) {
     const [stores, transaction] = transact(this.#database, names, durability);
     const last = stores.identity.get('writer');
     let refused;
@@ -696,7 +700,7 @@ export class BrowserDisk extends Host {
         refused = last.result ? taken() : cleared();
         return transaction.abort();
       }
-      if (last.result !== this.#writer) stores.identity.put(this.#writer, 'writer');
+      if (last.result !== this.#writer && !onlyDeletes) stores.identity.put(this.#writer, 'writer');
       // By itself it would wait until the page has heard of each change.
       transaction.commit();
     };
@@ -705,7 +709,7 @@ export class BrowserDisk extends Host {
       if (refused) this.doubted();
       throw refused ?? error;
     });
-    this.#named = this.#writer;
+    if (!onlyDeletes) this.#named = this.#writer;
   }
 
   /** What was not kept, and all that came behind it, never happened. */

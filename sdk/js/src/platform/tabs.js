@@ -464,7 +464,8 @@ export class Tabs {
     while (worker && this.#pod === router) {
       const token = this.#activity.token();
       await pause(HANDOVER_IDLE_MS);
-      if (this.#pod === router && this.#activity.isIdleSince(token) && this.#asked.size === 0) await this.#yield();
+      const isIdle = this.#activity.isIdleSince(token) && !this.#activity.isUploading && this.#asked.size === 0;
+      if (this.#pod === router && isIdle) await this.#yield();
     }
   }
 
@@ -597,6 +598,7 @@ export class Tabs {
     } else if (kind === 'ask') {
       const answering = this.#answer(tab, message);
       if (!READS.test(message.method)) this.#activity.track(answering);
+      if (message.method.startsWith('attachment.write')) this.#activity.trackChunk(request);
       answering.then((answer) => say({ kind: 'answer', answer }));
     } else if (kind === 'watch') {
       // A tab that slept through two terms of this one asks twice.

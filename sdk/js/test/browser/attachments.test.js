@@ -178,3 +178,28 @@ test('the cache gives way when documents need the storage, and a refused upload 
   });
   assert.deepEqual(await areIntact(page, 'rhizome', [0, 1]), [true, true]);
 });
+
+test('an upload that exceeds the quota does not keep the storage full, with or without a reload', { skip }, async (t) => {
+  const browser = await Browser.withProfile(t);
+  let page = await tab(browser);
+  const session = await browser.context.newCDPSession(await browser.tab());
+  await session.send('Storage.overrideQuotaForOrigin', { origin: browser.site.origin, quotaSize: 4 * PHOTO_BYTES });
+  await page.evaluate(() => open().then(() => {}));
+  for (const [n, reloads] of [false, true].entries()) {
+    const refusal = await page.evaluate(async (n) => {
+      const code = await rhizome.uploadAttachment(new Blob([1, 2, 3, 4, 5].map((at) => photo(10 * n + at)))).catch(({ code }) => code);
+      return [code, await rhizome.pendingAttachments()];
+    }, n);
+    assert.deepEqual(refusal, ['resource-exhausted', n]);
+    if (reloads) {
+      // Not even the name of the next writer fits.
+      const { usage } = await session.send('Storage.getUsageAndQuota', { origin: browser.site.origin });
+      await page.close();
+      await session.send('Storage.overrideQuotaForOrigin', { origin: browser.site.origin, quotaSize: usage - 1000 });
+      page = await tab(browser);
+      await page.evaluate(() => open().then(() => {}));
+    }
+    await page.evaluate((n) => upload(rhizome, n).then(() => {}), n);
+  }
+  assert.deepEqual(await areIntact(page, 'rhizome', [0, 1]), [true, true]);
+});

@@ -69,7 +69,14 @@ test('a large pod', { skip }, async (t) => {
     await page.evaluate(async (notes) => {
       await open();
       db.collection('notes').orderBy('n', 'desc').limit(1).watch(({ docs }) => (globalThis.heard = docs[0]?.data.n));
+      // The pod becomes large while an upload waits for its stream, for longer than a handover does.
+      const { readable, writable } = new TransformStream();
+      const [writer, upload] = [writable.getWriter(), rhizome.uploadAttachment(readable)];
+      await writer.write(new Uint8Array(1_100_000));
       await fill(notes);
+      await new Promise((resolve) => setTimeout(resolve, 5000));
+      await writer.close();
+      await upload;
     }, NOTES);
     await until('the journal is on disk', async () => (await page.evaluate(stored)).blobBytes > 8e6);
     const other = await tab(browser);

@@ -123,7 +123,7 @@ impl Replica {
         if !self.members().is_live(&old) {
             return Ok(json!({ "isDone": is_synced, "isConnected": replica.is_peer_ready(&new) }));
         }
-        if !self.account.relay.as_ref().is_some_and(|it| (it.old, it.new) == (old, new)) {
+        if self.account.relay.as_ref().is_none_or(|it| (it.old, it.new) != (old, new)) {
             self.account.relay = Some(Relay::new(old, new));
             // The new host repeats its unanswered requests only in a new session.
             if let Some(link) = self.links.to(&new) {

@@ -15,8 +15,8 @@ use rhizome_replica::{CommandError, Feature, Input, Manifest, Message, PinSet, h
 use rhizome_request::api_error;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Blocks that no manifest has listed after this long belong to an abandoned upload.
-const UNPINNED_MS_MAX: u64 = 6 * 60 * 60_000;
+/// After this long without a new block, the unfinished uploads count as abandoned.
+const UNPINNED_MS_MAX: u64 = 10 * 60_000;
 
 /// The most blocks that peers wait for. They ask again for the others.
 const REQUESTED_MAX: usize = 4096;
@@ -40,8 +40,9 @@ pub(crate) struct Attached {
     requested: Vec<(DeviceId, Cid)>,
     /// Stored blocks that could not be read. They are downloaded again, or keep an upload pending.
     corrupt: BTreeSet<Cid>,
-    /// The blocks of unfinished uploads, with the time at which they were stored.
-    unpinned: BTreeMap<Cid, u64>,
+    /// The blocks of unfinished uploads, and the time at which the last one was stored.
+    unpinned: BTreeSet<Cid>,
+    uploaded_ms: u64,
 }
 
 impl Attached {
@@ -52,6 +53,11 @@ impl Attached {
     pub(super) fn put(&mut self, block: &Block, is_upload: bool) {
         self.corrupt.remove(&block.cid);
         self.store.put(block, is_upload);
+    }
+
+    /// Makes their blocks evictable. An upload that goes on fails if one is evicted.
+    pub(super) fn abandon_uploads(&mut self) {
+        self.unpinned.clear();
     }
 
     /// Starts to read a block, and returns whether it is stored.
@@ -89,7 +95,8 @@ impl Replica {
             loading: BTreeSet::new(),
             requested: Vec::new(),
             corrupt: BTreeSet::new(),
-            unpinned: BTreeMap::new(),
+            unpinned: BTreeSet::new(),
+            uploaded_ms: 0,
         });
         self.list_evicted()
     }
@@ -106,7 +113,8 @@ impl Replica {
         self.batches += 1;
         for block in blocks {
             store.put(&block, true);
-            store.unpinned.insert(block.cid, clock().now_ms);
+            store.unpinned.insert(block.cid);
+            store.uploaded_ms = clock().now_ms;
             self.transfers.downloads.remember(block);
         }
         Ok(())
@@ -218,8 +226,10 @@ impl Replica {
         sets.retain(|set, _| !replica.is_released(set) || !replica.is_current());
         let mut needed = Vec::from_iter(sets.into_values().flat_map(|set| set.blocks));
         if let Some(store) = &mut self.transfers.store {
-            store.unpinned.retain(|_, at_ms| now_ms.abs_diff(*at_ms) < UNPINNED_MS_MAX);
-            needed.extend(store.unpinned.keys());
+            if now_ms.abs_diff(store.uploaded_ms) >= UNPINNED_MS_MAX {
+                store.abandon_uploads();
+            }
+            needed.extend(&store.unpinned);
         }
         Ok(needed)
     }

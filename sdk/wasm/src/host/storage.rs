@@ -114,6 +114,12 @@ impl HostReplica {
 
 #[wasm_bindgen(js_class = EarlierData)]
 impl HostEarlierData {
+    /// See [`crate::EarlierData::left_out`].
+    #[wasm_bindgen(js_name = leftOut)]
+    pub fn left_out(&self) -> u32 {
+        self.0.left_out()
+    }
+
     /// The blocks of its uploads.
     pub fn blocks(&self) -> Vec<String> {
         self.0.blocks().map(Cid::to_string).collect()
