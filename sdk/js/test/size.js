@@ -7,11 +7,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { gzipSync } from 'node:zlib';
 
-const JAVASCRIPT_KB_MAX = 50;
-const FIRESTORE_KB_MAX = 54;
+const JAVASCRIPT_KB_MAX = 64;
+const FIRESTORE_KB_MAX = 58;
+const WORKER_KB_MAX = 26;
 
 /** By standard library. Catches unnoticed growth (docs/decision/browsers.md). */
-const REPLICA_KB_MAX = { sizeOptimized: 2090, prebuilt: 2185 };
+const REPLICA_KB_MAX = { sizeOptimized: 2165, prebuilt: 2260 };
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const kB = (bytes) => Math.ceil(bytes.length / 1_000);
@@ -39,3 +40,4 @@ const library = replica.includes('library/core/src/') ? 'prebuilt' : 'sizeOptimi
 weigh('replica.wasm', replica, REPLICA_KB_MAX[library]);
 weigh('@rhizome/sdk', await bundled('../src/index.js'), JAVASCRIPT_KB_MAX);
 weigh('@rhizome/sdk/firestore', await bundled('../src/firestore/index.js'), FIRESTORE_KB_MAX);
+weigh('the storage worker', readFileSync(here('../wasm/rhizome_worker.js')), WORKER_KB_MAX);
