@@ -51,7 +51,12 @@ test("a new device moves the account with its space, passkey, handle and others'
   const interrupted = mover.account.move(link, kit, { signal: controller.signal, onProgress: () => controller.abort() });
   await assert.rejects(interrupted, { name: 'AbortError' });
   assert.equal(await hostsOf(mover), 2);
-  assert.deepEqual(await mover.account.move(link, kit), { warnings: [] });
+  // Private data is copied again only after the space has moved, when it is too late to abort.
+  const [late, spaces] = [new AbortController(), new Set()];
+  const onProgress = ({ space }) => (space ? spaces.add(space) : spaces.size > 0 && late.abort());
+  assert.deepEqual(await mover.account.move(link, kit, { signal: late.signal, onProgress }), { warnings: [] });
+  assert.ok(late.signal.aborted);
+  assert.deepEqual(await mover.account.move(link, kit), { warnings: [], alreadyThere: true });
   assert.equal(await hostsOf(mover), 1);
   assert.equal((await mover.account.status()).address, addressOf(link));
   await mover.erase();
@@ -82,6 +87,7 @@ test('the old host stays if the data does not fit, and another move cleans up', 
   await first.erase();
   const [pod, { url: link }] = [await signIn('mover'), await large.newLink()];
   await assert.rejects(pod.account.move((await small.newLink({ quota_bytes: 2 << 20 })).url, kit), { id: 'RZ-0303' });
+  assert.deepEqual([(await pod.status()).hostFull, (await pod.account.usage()).full], [undefined, false]);
   const reader = await signIn('reader');
   await hasFiles(reader);
   await reader.erase();
@@ -90,6 +96,17 @@ test('the old host stays if the data does not fit, and another move cleans up', 
   assert.equal(await hostsOf(pod), 1);
   await Promise.all([pod.close(), old.host.stop(), small.host.stop()]);
   await hasFiles(await closing(t, Rhizome.signIn(undefined, { link, kit })));
+});
+
+test("the current host's link cleans up an aborted move, and reports no move", { skip }, async (t) => {
+  const [current, next] = await Promise.all([signupHost(t), signupHost(t)]);
+  const [{ url: link }, controller] = [await current.newLink(), new AbortController()];
+  const { pod, kit } = await newAccount(t, link);
+  const options = { signal: controller.signal, onProgress: () => controller.abort() };
+  await assert.rejects(pod.account.move((await next.newLink()).url, kit, options), { name: 'AbortError' });
+  assert.equal((await pod.account.status()).address, addressOf(link));
+  assert.equal((await pod.account.move(link, kit)).alreadyThere, true);
+  assert.equal(await hostsOf(pod), 1);
 });
 
 test('a pod in a space follows the move of its browser owner', { skip: skip || nightly }, async (t) => {

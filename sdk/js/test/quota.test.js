@@ -2,11 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
+import { readFile, rename } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { Rhizome } from '../src/index.js';
 import { bytesOf, closing, joinOn, linkDevice, newAccount, signupHost, uploaded } from './account-support.js';
+import { emptyFolder } from './browser/build.js';
 import { NativePod, skip } from './native.js';
 import { APP, eventually } from './spaces-support.js';
+import { nightly } from './support/long.js';
 import { until } from './support/wait.js';
 
 const QUOTA = 8 << 20;
@@ -76,10 +80,87 @@ test('a full account says so, and frees its private attachments', { skip }, asyn
   await eventually(async () => [(await pod.status()).hostFull, (await pod.account.usage()).full], [undefined, false]);
 });
 
+/** An account whose folder has a current file, its earlier version, a moved file and a deleted one. */
+async function usedFolder(t) {
+  const account = await newAccount(t, (await (await signupHost(t)).newLink({ quota_bytes: QUOTA })).url);
+  const [{ files }, current] = [account.pod, { edited: randomBytes(1e5), moved: randomBytes(12e5) }];
+  await files.create('docs');
+  await files.upload('docs', 'deleted', randomBytes(2e6));
+  const { version: base } = await files.upload('docs', 'edited', randomBytes(2e6));
+  await files.upload('docs', 'edited', current.edited, { base });
+  await files.upload('docs', 'before', current.moved);
+  await files.move('docs', 'before', 'moved');
+  await files.delete('docs', 'deleted');
+  await uploaded(account.pod);
+  return { ...account, current };
+}
+
+async function assertFiles({ files }, expected) {
+  await eventually(async () => (await files.list('docs').catch(() => [])).map(({ path }) => path), Object.keys(expected));
+  for (const [path, data] of Object.entries(expected)) {
+    assert.ok(data.equals(Buffer.from(await (await files.download('docs', path)).arrayBuffer())), path);
+  }
+}
+
+const untilFreed = (pod) => until('the host frees the versions', async () => (await pod.account.usage()).usedBytes < 2e6);
+
+test('expired file versions are freed, and current files stay', { skip }, async (t) => {
+  const { pod, signIn, current } = await usedFolder(t);
+  await pod.forgetHistory();
+  assert.equal((await pod.files.trash('docs')).length, 1);
+  assert.ok((await pod.account.usage()).usedBytes > 5e6);
+  assert.equal(await pod.account.expireFiles(), 3);
+  assert.deepEqual(await pod.files.trash('docs'), []);
+  await pod.forgetHistory();
+  await untilFreed(pod);
+  await pod.close();
+  await assertFiles(await signIn('next'), current);
+});
+
+/** A linked pod that has the folder in a directory. */
+async function syncingPod(t, { pod, current }, cache) {
+  const [native, dir] = [await NativePod.empty(t), emptyFolder(t)];
+  await native.ask('folder.cache', cache);
+  await linkDevice(pod.account.link, joinOn(native));
+  await until('the pod has the folder', async () => (await native.ask('files.folders', {})).folders.length === 1);
+  await native.ask('folder.add', { dir, name: 'docs' });
+  await until('the pod has the file', async () => current.moved.equals(await readFile(join(dir, 'moved')).catch(() => Buffer.alloc(0))));
+  return { native, dir };
+}
+
+test('with a pod that keeps files on demand, the host delays the deletion', { skip }, async (t) => {
+  const { pod, current } = await usedFolder(t);
+  const { native } = await syncingPod(t, { pod, current }, { limit_bytes: 1 });
+  await pod.account.expireFiles();
+  await pod.forgetHistory();
+  await until('the pod has the release', async () => (await native.ask('status', {})).storage.attachments === 2);
+  await assertFiles(pod, current);
+  assert.ok((await pod.account.usage()).usedBytes > 5e6);
+});
+
+test('expiry waits for an offline pod, and keeps the file that it renamed', { skip: skip || nightly }, async (t) => {
+  const { pod, signIn, current } = await usedFolder(t);
+  const { native, dir } = await syncingPod(t, { pod, current }, { keep_all: true });
+  await native.stop();
+  await rename(join(dir, 'moved'), join(dir, 'renamed'));
+  await pod.files.delete('docs', 'moved');
+  assert.equal(await pod.account.expireFiles(), 4);
+  await assert.rejects(pod.forgetHistory(), /still need the history: laptop/);
+  assert.ok((await pod.account.usage()).usedBytes > 5e6);
+
+  await native.run();
+  await until('the rename arrives', () => pod.files.stat('docs', 'renamed').catch(() => false));
+  await pod.forgetHistory();
+  await untilFreed(pod);
+  await Promise.all([pod.close(), native.stop()]);
+  await assertFiles(await signIn('next'), { edited: current.edited, renamed: current.moved });
+});
+
 test('neither a linked app nor a browser beside a pod frees a space', { skip }, async (t) => {
   const [{ ana, own }, native] = [await sharedAlbum(t), await NativePod.empty(t)];
   const linked = await linkDevice(ana.pod.account.link, (code) => closing(t, Rhizome.join(undefined, code)));
   await assert.rejects(linked.account.freeQuota(), { id: 'RZ-0211' });
+  await assert.rejects(linked.account.expireFiles(), { id: 'RZ-0211' });
   await linkDevice(ana.pod.account.link, joinOn(native));
   await eventually(async () => (await own.info()).members.find(({ me }) => me).devices, 3);
   await assert.rejects(ana.pod.account.freeQuota(), /space Album: an owner of this space has a pod/);

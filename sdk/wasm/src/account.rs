@@ -53,6 +53,7 @@ pub(crate) async fn method(browser: &Browser, verb: &str, request: &str) -> Outc
     let arguments: Json = parsed(request)?;
     match verb {
         "confirmKit" => confirm_kit(browser, &arguments).await,
+        "expireFiles" => history::expire_files(browser).await,
         "enrollSpace" => moving::enroll_space(browser, &arguments).await,
         "handOverSpace" => moving::hand_over_space(browser, &arguments).await,
         "moveHandle" => moving::move_handle(browser, &arguments).await,
@@ -125,6 +126,7 @@ impl Replica {
         Ok(json!({
             "identity": self.identity().to_string(),
             "hosts": self.hosts().iter().map(ToString::to_string).collect::<Json>(),
+            "voter": self.voting_host().map(|host| host.to_string()),
             "signedOut": self.signed_out().iter().map(|it| it.0.to_string()).collect::<Json>(),
             "hosted": self.is_hosted(),
             "admin": self.is_admin(),
@@ -165,6 +167,11 @@ impl Replica {
     fn hosts(&self) -> Vec<DeviceId> {
         let hosts = self.members().devices().filter(|(_, it)| it.is_live() && !it.holds_keys());
         hosts.map(|(id, _)| id).collect()
+    }
+
+    /// An unfinished move leaves a second host, which has no vote.
+    fn voting_host(&self) -> Option<DeviceId> {
+        self.hosts().into_iter().find(|host| self.members().voters().contains(host))
     }
 
     fn connected_host(&self) -> Option<DeviceId> {

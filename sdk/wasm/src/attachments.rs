@@ -97,8 +97,17 @@ impl Replica {
             };
             new.retain(|(_, reference)| !links.contains(&reference.link));
         }
+        // A released upload that is still whole here is pinned again after the write.
+        for (_, set) in self.attachment_sets(space::PIN)? {
+            if !set.is_file_set() && self.stores_all(&set.blocks) {
+                new.retain(|(_, reference)| !set.blocks.contains(&reference.link));
+            }
+        }
         let Some((path, _)) = new.first() else { return Ok(()) };
-        let message = format!("cannot write {path}: its new attachment is not stored here");
+        let message = format!(
+            "cannot write {path}: its new attachment is not stored here; it was never uploaded \
+             here, or was deleted to free quota"
+        );
         Err(ApiError::new(Problem::INVALID, message).hint("upload the file first"))
     }
 

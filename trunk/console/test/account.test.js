@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { skip } from './browser.js';
@@ -16,14 +17,14 @@ const APP = 'https://pods.test/app/';
 
 test('an account needs only a phone', { skip: skip || skipHttps }, async (t) => {
   const host = await startHost(t, await buildApp());
-  const { url } = await host.run('admin', 'signup', 'create', '--count', '1');
+  const { url } = await host.run('admin', 'signup', 'create', '--count', '1', '--quota', '8MiB');
   const port = await freePort();
   const settings = { host: true, browsers: `127.0.0.1:${port}`, advertise: ['wss://static.test'] };
   const other = await Pod.configured(t, settings, '--tls-cert', host.cert, '--tls-key', host.key);
   const browser = await launchFor(t, host);
   const open = () => newPhone(t, browser, { 'pods.test': host.port, 'static.test': port });
   const steps = [signUp, saveWords, addPasskey, ...(LONG ? [linkAndRemove] : []), signInByPasskey];
-  const more = [...(LONG ? [signInAgainByWords, manage] : []), createSpace, inviteByHandle, exportData, move];
+  const more = [...(LONG ? [signInAgainByWords, manage] : []), createSpace, inviteByHandle, exportData, freeFiles, move];
   const world = { t, host, other, url, open, phone: await open(), tablet: LONG && (await open()) };
   await runSteps(t, [...steps, ...more], world);
 });
@@ -109,7 +110,7 @@ async function signInByPasskey({ phone }) {
   await phone.click('Sign in');
   await seesBookmark(phone);
   await phone.go('Account');
-  await phone.sees(/kB of 104.9 MB used/);
+  await phone.sees(/kB of 8.4 MB used/);
   await phone.control('Remove First device').waitFor({ state: 'detached' });
 }
 
@@ -157,6 +158,9 @@ async function inviteByHandle({ t, other, phone }) {
   await cleo.run('peer', 'add', (await other.run('admin', 'invite', 'create')).url);
   const { handle } = await cleo.run('space', 'handle', 'cleo');
   const form = await phone.openDialog('Invite', 'Invite to Trip');
+  await form.fill({ Handle: 'nobody@static.test' });
+  await form.click('Create invite');
+  await form.root.getByText(/^nobody@static.test does not exist/).waitFor();
   await form.fill({ Handle: handle });
   await form.click('Create invite');
   await form.sees('Sent to cleo@static.test');
@@ -167,20 +171,70 @@ async function inviteByHandle({ t, other, phone }) {
 
 async function exportData({ phone }) {
   await phone.go('Settings');
+  let downloads = 0;
+  phone.page.on('download', () => (downloads += 1));
+  await submitAndCancel(await phone.openDialog('Export your data'));
   const archive = await (await phone.openDialog('Export your data')).download('Export');
   const script = "import sys, zipfile; z = zipfile.ZipFile(sys.argv[1]); print(z.namelist(), z.read('documents.jsonl'))";
   assert.match(execFileSync('python3', ['-c', script, archive], { encoding: 'utf8' }), /spaces\/Trip.*Lentil soup/);
+  assert.equal(downloads, 1);
 }
 
-async function move({ other, phone, words }) {
-  await phone.go('Account');
-  const question = await phone.openDialog('Free up space', 'Delete history?');
+/** Cancels in the same task, before the operation can finish. */
+async function submitAndCancel({ root }) {
+  await root.evaluate((dialog) => {
+    dialog.querySelector('form').requestSubmit();
+    dialog.querySelector('form .actions .quiet').click();
+  });
+  await root.waitFor({ state: 'detached' });
+}
+
+async function freeFiles({ phone }) {
+  await phone.go('Files');
+  await phone.choose('Upload', [{ name: 'a.bin', mimeType: 'application/octet-stream', buffer: randomBytes(5e6) }]);
+  const upload = phone.dialog('Upload 1 file');
+  await upload.fill({ Name: 'Holiday' });
+  await upload.click('Upload');
+  await upload.root.waitFor({ state: 'hidden' });
+  await phone.root.getByText('a.bin').first().click();
+  await (await phone.dialog('a.bin').openDialog('Delete', 'Delete a.bin?')).click('Delete');
+  await until('the server has the file', async () => {
+    await phone.go('Home');
+    await phone.go('Account');
+    await phone.sees('MB used');
+    return /5\.\d MB of/.test(await phone.root.innerText());
+  });
+  const question = await phone.openDialog('Delete history', 'Delete history?');
   await question.click('Delete history');
-  await question.root.waitFor({ state: 'hidden' });
-  const form = await phone.openDialog('Change server', 'Change your server');
-  await form.fill({ 'Sign-up link': (await other.run('admin', 'signup', 'create')).url, 'Recovery words': words });
+  await question.root.getByText(/and [45](\.\d)? MB freed/).waitFor();
+  await question.click('Done');
+}
+
+async function move({ other, url, phone, words }) {
+  const { url: link } = await other.run('admin', 'signup', 'create');
+  const open = async (to) => {
+    const form = await phone.openDialog('Change server', 'Change your server');
+    await form.fill({ 'Sign-up link': to, 'Recovery words': words });
+    return form;
+  };
+  const same = await open(url);
+  await same.click('Move my account');
+  await same.sees('Your account is already at pods.test');
+  await same.click('Done');
+
+  // If this move went on, it would open a dialog with its result.
+  await submitAndCancel(await open(link));
+  const form = await open(link);
   if (LONG) await form.audit('account-move');
   await form.click('Move my account');
+  // The private items are copied again after the space has moved, when it is too late to cancel.
+  await form.root.evaluate((dialog) => new Promise((resolve) => {
+    let hasSpace = false;
+    new MutationObserver(() => {
+      hasSpace ||= dialog.textContent.includes('Copying space');
+      if (hasSpace && dialog.textContent.includes('Copying your private')) resolve(dialog.close());
+    }).observe(dialog, { subtree: true, childList: true, characterData: true });
+  }));
   await form.sees('Your account is now at static.test');
   await form.click('Done');
   await phone.sees('An encrypted copy of your data is at static.test');

@@ -12,7 +12,7 @@ export { accept, claimHandle, dismiss, handle, inbox, invite, releaseHandle } fr
 export { link } from './link.js';
 export { move } from './move.js';
 export { addPasskey, passkeys, removePasskey } from './passkeys.js';
-export { freeQuota, usage } from './quota.js';
+export { expireFiles, freeQuota, usage } from './quota.js';
 export { signIn } from './sign-in.js';
 
 /** How long other devices get to attest a new checkpoint. */

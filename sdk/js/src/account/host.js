@@ -16,14 +16,15 @@ const UNKNOWN_NAME = 'device authentication failed';
 export const parseLink = (pod, link) => step(pod, 'parseLink', { link: String(link) });
 
 /**
- * The addresses of this account's hosts, starting with one that is connected.
+ * The addresses of this account's hosts, starting with the voter, or else one that is connected.
  * @param {OpenPod} pod @returns {Promise<(Host & { host: string })[]>}
  */
 export async function knownHosts(pod) {
-  const { hosts, identity } = await step(pod, 'status');
+  const { hosts, voter, identity } = await step(pod, 'status');
   /** @type {{ device: string, address: string }[]} */
   const peers = await step(pod, 'peers');
   const known = peers.filter(({ device }) => hosts.includes(device));
+  known.sort((one, other) => Number(other.device === voter) - Number(one.device === voter));
   return known.map(({ device, address }) => ({ host: device, address, identity }));
 }
 

@@ -68,6 +68,7 @@ export interface MoveOptions {
   onProgress?(progress: { space?: string; left: number }): void;
   /** Gives up a handle that cannot move, and the invites in its inbox. */
   force?: boolean;
+  /** Ignored once the new host starts to take over: the move then runs to its end. */
   signal?: AbortSignal;
 }
 
@@ -130,9 +131,16 @@ export interface Account {
    * Has the host delete the attachments that no current document refers to, whoever uploaded them,
    * in one space (by name or id) or in all that the user owns. Resolves with their number. Earlier
    * versions lose them for good, and so does a reference inside a string or on a device that has not
-   * synced. Needs an admin device. For private attachments, call `forgetHistory()`.
+   * synced. Needs an admin device. For private attachments, call `forgetHistory()`. The files of a
+   * space's folders stay.
    */
   freeQuota(space?: string): Promise<number>;
+  /**
+   * Empties the trash of all private folders and deletes the earlier versions of their files, for
+   * good. Resolves with the number of versions. The next `forgetHistory()` frees their contents, so
+   * let all devices sync first. Needs an admin device.
+   */
+  expireFiles(): Promise<number>;
   /**
    * Streams an unencrypted ZIP archive of all documents, attachments, folders and spaces. If any
    * part is unavailable, the call rejects or the stream errors, unless `onMissing` is given.
@@ -141,8 +149,9 @@ export interface Account {
   /**
    * Moves the account, its spaces, attachments and passkeys to the host of a sign-up link. The old
    * host is removed only once the new one has everything. Repeat it after an interruption.
+   * `alreadyThere` means that the link is of the account's current host.
    */
-  move(link: string, kit: Kit, options?: MoveOptions): Promise<{ warnings: string[] }>;
+  move(link: string, kit: Kit, options?: MoveOptions): Promise<{ warnings: string[]; alreadyThere?: true }>;
   /** The user's handle, if they have one. */
   handle(): Promise<Handle | undefined>;
   /** Claims `name` at the host, in place of any earlier name. The sign-up link must allow handles. */

@@ -5,7 +5,7 @@ import { during } from '../during.js';
 
 const METHODS = /** @type {const} */ ([
   'status', 'signUp', 'kit', 'confirmKit', 'link', 'devices', 'remove', 'promote',
-  'addPasskey', 'passkeys', 'removePasskey', 'usage', 'freeQuota', 'export', 'move',
+  'addPasskey', 'passkeys', 'removePasskey', 'usage', 'freeQuota', 'expireFiles', 'export', 'move',
   'handle', 'claimHandle', 'releaseHandle', 'invite', 'inbox', 'accept', 'dismiss',
 ]);
 

@@ -33,12 +33,16 @@ export async function move(pod, link, kit, options = {}) {
   await untilSynced(pod);
   // Also checks the words, before a use of the link is spent.
   await step(pod, 'promote', { kit: context.kit });
+  context.signal?.throwIfAborted();
+  const { voter } = await step(pod, 'status');
   const id = await call(pod, target, 'signUp');
   await call(pod, target, 'host', { host: id });
   const known = await knownHosts(pod);
+  /** @type {{ hosts: string[] }} */
+  const { hosts } = await step(pod, 'status');
   // An abandoned move has left a second host.
-  for (const old of (await step(pod, 'status')).hosts) {
-    if (old === id) continue;
+  const others = hosts.filter((host) => host !== id);
+  for (const old of others) {
     const source = known.find(({ host }) => host === old);
     if (!source) {
       await step(pod, 'removeHost', { id: old, kit: context.kit });
@@ -48,6 +52,7 @@ export async function move(pod, link, kit, options = {}) {
     await copy(transfer, context, false);
     await moveSpaces(pod, transfer, context);
     await copyPasskeys(pod, source, target, context.kit);
+    passPointOfNoReturn(context);
     await step(pod, 'moveHandle', { old, new: id, force: options.force === true }).catch((error) => {
       const reason = error.message.replace(/; see rhizome .*/, '');
       if (options.force !== true) throw stayed(`your handle cannot move: ${reason}`, 'or pass { force: true } to give it up');
@@ -56,7 +61,14 @@ export async function move(pod, link, kit, options = {}) {
     await copy(transfer, context, true);
   }
   await untilStored(pod);
-  return { warnings: [...new Set(context.warnings)] };
+  const wasThere = others.length === 0 || voter === id;
+  return { warnings: [...new Set(context.warnings)], ...(wasThere && { alreadyThere: true }) };
+}
+
+/** A later abort would leave the account split between two hosts. @param {Context} context */
+function passPointOfNoReturn(context) {
+  context.signal?.throwIfAborted();
+  context.signal = undefined;
 }
 
 /** @param {OpenPod} pod @param {Transfer} account @param {Context} context */
@@ -76,6 +88,7 @@ async function moveSpaces(pod, account, context) {
     if (!hosts) continue;
     const transfer = { ...hosts, replica: spaceOf(pod, id), space: name };
     await copy(transfer, context, false);
+    passPointOfNoReturn(context);
     await step(pod, 'handOverSpace', { id, new: hosts.new });
     await copy(transfer, context, true);
   }

@@ -1,4 +1,4 @@
-// The account's quota on its host, and freeing what deleted attachments use in a space.
+// The account's quota on its host, and freeing what deleted files and attachments use.
 
 /** @import { OpenPod } from '../open-pod.js' */
 /** @import { SpaceInfo } from '../spaces/index.js' */
@@ -16,13 +16,24 @@ export async function usage(pod) {
   return { usedBytes, quotaBytes: quotaBytes ?? undefined, full };
 }
 
-/** @param {OpenPod} pod @param {string} [space] A name or id. */
-export async function freeQuota(pod, space) {
-  // A linked app must not delete what the user's other devices could still restore.
+/** A linked app must not delete what the user's other devices could still restore. @param {OpenPod} pod */
+async function checkAdmin(pod) {
   if (!(await step(pod, 'status')).admin) {
     const [message, hint] = ['this device is not an admin', 'call account.promote(kit)'];
     throw new RhizomeError({ code: 'failed-precondition', id: 'RZ-0211', message, hint });
   }
+}
+
+/** @param {OpenPod} pod @returns {Promise<number>} */
+export async function expireFiles(pod) {
+  await checkAdmin(pod);
+  await ownHost(pod);
+  return until(pod, 'the latest changes', () => step(pod, 'expireFiles'));
+}
+
+/** @param {OpenPod} pod @param {string} [space] A name or id. */
+export async function freeQuota(pod, space) {
+  await checkAdmin(pod);
   if (space !== undefined) return release(pod, await pod.ask('space.show', JSON.stringify({ space })));
   /** @type {{ spaces: SpaceInfo[] }} */
   const { spaces } = await pod.ask('space.list', '{}');

@@ -3,7 +3,7 @@
 /* global db, rhizome, sdk, space, photo, upload, isIntact, storedBytes */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { signupHost } from '../account-support.js';
+import { bytesOf, newAccount, signupHost } from '../account-support.js';
 import { skip as noPod, until } from '../native.js';
 import { eventually, hostedTrip } from '../spaces-support.js';
 import { Browser, program } from './chromium.js';
@@ -202,4 +202,34 @@ test('an upload that exceeds the quota does not keep the storage full, with or w
     await page.evaluate((n) => upload(rhizome, n).then(() => {}), n);
   }
   assert.deepEqual(await areIntact(page, 'rhizome', [0, 1]), [true, true]);
+});
+
+test('a released upload can get its document while the browser stores it', { skip }, async (t) => {
+  const [browser, { newLink }] = await Promise.all([Browser.start(t), signupHost(t)]);
+  const { pod } = await newAccount(t, (await newLink({ quota_bytes: 4 << 20 })).url);
+  const [own, page] = [await pod.spaces.create('Trip'), await tab(browser)];
+  const uploadDraft = async (n) => {
+    await page.evaluate(async (n) => (globalThis.drafts[n] = await space.uploadAttachment(photo(n))), n);
+    await eventually(() => page.evaluate(() => space.pendingAttachments()), 0);
+  };
+  const post = (n) => page.evaluate((n) => {
+    return space.connect('org.example.test').doc(`photos/${n}`).set({ file: globalThis.drafts[n] }).then(() => 'ok', ({ message }) => message);
+  }, n);
+  await page.evaluate(async (link) => {
+    await open();
+    Object.assign(globalThis, { space: await rhizome.spaces.join(link), drafts: [] });
+  }, await own.invite());
+  await uploadDraft(0);
+  await page.evaluate(async () => (await import('/src/disks/blocks.js')).BlockStore.evictDownTo(0));
+  await uploadDraft(1);
+  const shared = own.connect('org.example.test');
+  await shared.doc('notes/plan').set({}, { wait: 'committed' });
+  assert.equal(await pod.account.freeQuota(), 2);
+  await until('the host deletes both', async () => (await pod.account.usage()).usedBytes < PHOTO_BYTES);
+
+  assert.match(await post(0), /not stored here; .* deleted to free quota/);
+  assert.equal(await post(1), 'ok');
+  await until('the host has it again', async () => (await pod.account.usage()).usedBytes > PHOTO_BYTES);
+  const { file } = await until('the photo arrives', async () => (await shared.doc('photos/1').get())?.data);
+  assert.equal((await bytesOf(own, file)).length, PHOTO_BYTES);
 });

@@ -1,11 +1,13 @@
 //! Checkpoints and releases of an admin browser, which let its host free quota.
 
 use crate::attachments::unreadable;
+use crate::browser::Browser;
 use crate::replica::{Clock, Replica, refused};
 use crate::spaces::Outcome;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Cid;
 use rhizome_engine::{Cut, EngineError, device_name, release_attachments, release_history_of};
+use rhizome_handlers::files::{Expiry, Versions, all_folders};
 use rhizome_replica::{
     Command, Feature, JournalBase, KnownSets, Manifest, PinPurpose, PruneObstacle,
     RELEASE_SETS_MAX, Release, ReleaseObstacle,
@@ -13,7 +15,36 @@ use rhizome_replica::{
 use serde_json::{Value as Json, json};
 use std::collections::BTreeSet;
 
+/// Deletes the ended versions of all private folders, and returns their number, or null while
+/// events are missing. Forgetting history then releases their contents.
+pub(super) async fn expire_files(browser: &Browser) -> Outcome {
+    if !browser.with(Replica::may_expire_files)?? {
+        return Ok(Json::Null);
+    }
+    let mut count = 0;
+    for folder in all_folders(browser)? {
+        let versions = Versions::new(browser, folder.id());
+        let expired = Expiry::default().select(versions)?;
+        expired.delete(versions).await?;
+        count += expired.versions();
+    }
+    Ok(count.into())
+}
+
 impl Replica {
+    /// Fails unless this device can also release the contents, which it cannot in a space.
+    fn may_expire_files(&mut self, clock: &mut Clock<'_>) -> Result<bool, ApiError> {
+        self.be_certain(clock)?;
+        let replica = self.engine.replica();
+        let allowed = match self.standing().damaged {
+            true => Err(ReleaseObstacle::Unreadable),
+            false => replica.may_sign_release(Feature::AdminBrowsers),
+        };
+        let allowed = allowed.and_then(|()| replica.may_sign_release(Feature::FileSets));
+        allowed.map_err(|it| ApiError::from_error(Problem::PRECONDITION, &it))?;
+        Ok(replica.has_applied_all())
+    }
+
     /// Creates a checkpoint unless one is current. Returns `false` while events are missing.
     pub(super) fn publish_checkpoint(&mut self, clock: &mut Clock<'_>) -> Result<bool, ApiError> {
         self.be_certain(clock)?;

@@ -17,9 +17,11 @@ pub(super) struct Reports {
 }
 
 impl Replica {
-    /// Whether a host refuses new data for lack of quota, as of its latest report.
+    /// Whether the current host refuses new data for lack of quota, as of its latest report.
     pub(crate) fn has_full_host(&self) -> bool {
-        self.account.hosts.full.iter().any(|host| self.members().is_live(host))
+        let (members, has_voter) = (self.members(), self.voting_host().is_some());
+        let is_current = |host| members.voters().contains(host) || !has_voter;
+        self.account.hosts.full.iter().any(|host| members.is_live(host) && is_current(host))
     }
 
     pub(crate) fn note_quota(&mut self, peer: DeviceId, is_full: bool) {

@@ -24,8 +24,10 @@ export function ago(ms) {
 export const dateTime = (time) =>
   new Date(time).toLocaleString(undefined, { dateStyle: 'medium', timeStyle: 'short' });
 
+const STARTS_WITH_HANDLE = /^\S+@/;
+
 /** @param {string} text */
-export const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+export const capitalize = (text) => (STARTS_WITH_HANDLE.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1));
 
 /** @param {string} path */
 export const baseName = (path) => path.slice(path.lastIndexOf('/') + 1);

@@ -26,6 +26,7 @@ export function ExportCard({ account }: AccountProps) {
 }
 
 function Export({ account, close }: AccountProps & { close(): void }) {
+  const { signal } = usePod();
   const [partial, setPartial] = useState<{ archive: Blob; missing: string[] }>();
   const save = (name: string, archive: Blob) => {
     saveFile(name, archive);
@@ -33,9 +34,10 @@ function Export({ account, close }: AccountProps & { close(): void }) {
   };
   const create = async () => {
     const missing: string[] = [];
-    const stream = await account.export({ onMissing: (message) => missing.push(message) });
+    const stream = await account.export({ signal, onMissing: (message) => missing.push(message) });
     // The browser keeps a large blob on disk.
     const archive = await new Response(stream).blob();
+    if (signal.aborted) return;
     if (missing.length > 0) setPartial({ archive, missing });
     else save('rhizome-export.zip', archive);
   };

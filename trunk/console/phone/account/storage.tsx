@@ -1,7 +1,9 @@
 // The account's space on its server: how much is used, freeing some, and changing the server.
 
+import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
-import { Card, Notice, Row } from '../../app/components/blocks.tsx';
+import type { Usage } from '../../../../sdk/js/src/account/index.js';
+import { Card, ErrorNotice, Notice, Row } from '../../app/components/blocks.tsx';
 import { Button, Field, Form } from '../../app/components/controls.tsx';
 import { openDialog } from '../../app/components/dialog.tsx';
 import { useLoad } from '../../app/hooks/load.ts';
@@ -12,16 +14,22 @@ import { isServerFull } from '../status.js';
 import { useAdminDialog } from './admin.tsx';
 import { type AccountProps, KitForm, VERBATIM, serverOf, useText } from './parts.tsx';
 
-type Props = { replica: Replica; close(): void };
+type Props = { replica: Replica; onFreed(): void; close(): void };
+
+const [FREE_TITLE, MOVE_TITLE] = ['Delete history?', 'Change your server'];
+
+/** The server deletes in the background, so its usage is polled for a while. */
+const USAGE_POLL_MS = 500;
+const USAGE_POLLS_MAX = 16;
 
 export function Storage({ replica, server }: { replica: Replica; server: string }) {
   const { account } = replica;
   const [context, openAsAdmin, isFull] = [usePod(), useAdminDialog(account), isServerFull(useStatus())];
   const { value: usage, loading, reload } = useLoad(() => account.usage(), [server, isFull]);
   const free = () =>
-    openAsAdmin('Delete history?', (close) => <Free replica={replica} close={() => (close(), reload())} />);
+    openAsAdmin(FREE_TITLE, (close) => <Free replica={replica} onFreed={reload} close={close} />);
   const move = () =>
-    openDialog(context, 'Change your server', (close) => <Move account={account} close={close} />);
+    openDialog(context, MOVE_TITLE, (close) => <Move account={account} close={close} />);
   const limit = usage?.quotaBytes ? ` of ${size(usage.quotaBytes)}` : '';
   const unknown = loading ? 'Checking your space…' : 'Your server did not say how much is used';
   return (
@@ -31,11 +39,11 @@ export function Storage({ replica, server }: { replica: Replica; server: string 
         title={usage ? `${size(usage.usedBytes)}${limit} used` : unknown}
         detail={
           usage?.full
-            ? 'Your server is full. Delete items with attached files, then free up space.'
-            : 'Deleted items and earlier versions use space until you free it.'
+            ? 'Your server is full. Delete some files, then delete history.'
+            : 'Deleted items and earlier versions use space until you delete history.'
         }
       >
-        <Button onClick={free}>Free up space</Button>
+        <Button onClick={free}>Delete history</Button>
       </Row>
       <Row icon="devices" title={server} detail="Your server. It cannot read your data.">
         <Button onClick={move}>Change server</Button>
@@ -44,49 +52,124 @@ export function Storage({ replica, server }: { replica: Replica; server: string 
   );
 }
 
-function Free({ replica, close }: Props) {
-  const submit = async () => {
-    // Another device can hold up one of the two, which must not keep the server full.
-    const [spaces] = await Promise.allSettled([replica.account.freeQuota()]);
-    await replica.forgetHistory();
-    if (spaces.status === 'rejected') throw spaces.reason;
-    close();
+/** Runs a dialog's long operation. If the dialog closes meanwhile, a new one shows the outcome. */
+function useOutcome(title: string, close: () => void) {
+  const context = usePod();
+  const [content, setContent] = useState<ComponentChildren>();
+  const done = (children: ComponentChildren, onDone: () => void) => (
+    <Form submit="Done" onSubmit={onDone}>
+      {children}
+    </Form>
+  );
+  const reopen = (children: ComponentChildren) =>
+    openDialog(context, title, (closeAgain) => done(children, closeAgain));
+  const run = async (operation: () => Promise<ComponentChildren>) => {
+    const { signal } = context;
+    try {
+      const children = await operation();
+      if (signal.aborted) reopen(children);
+      else setContent(children);
+    } catch (error) {
+      if (!signal.aborted) throw error;
+      if (error !== signal.reason) reopen(<ErrorNotice error={error} />);
+    }
   };
+  return { run, outcome: content && done(content, close) };
+}
+
+const deletesAtOnce = ({ usedBytes, quotaBytes }: Usage) => usedBytes * 2 > (quotaBytes ?? Infinity);
+
+/** Resolves once the usage has stopped falling, or on timeout. */
+async function usageAfter(account: Replica['account'], before: Usage) {
+  let last = await account.usage();
+  for (let polls = 0; deletesAtOnce(before) && polls < USAGE_POLLS_MAX; polls += 1) {
+    await new Promise((resolve) => setTimeout(resolve, USAGE_POLL_MS));
+    const next = await account.usage();
+    if (last.usedBytes < before.usedBytes && next.usedBytes >= last.usedBytes) break;
+    last = next;
+  }
+  return last;
+}
+
+function describeFreed(before: Usage, after: Usage) {
+  const freed = before.usedBytes - after.usedBytes;
+  const later = deletesAtOnce(after) ? '' : ' Anything that remains is freed within 14 days.';
+  if (freed > 0) return `History deleted, and ${size(freed)} freed.${later}`;
+  if (later) return 'History deleted. Your server frees its space in 14 days, or once it is over half full.';
+  return `History deleted, but your server still uses ${size(after.usedBytes)}. If you have linked a computer, it may wait 14 days. Otherwise, delete more files.`;
+}
+
+function Free({ replica, onFreed, close }: Props) {
+  const [{ account }, { run, outcome }] = [replica, useOutcome(FREE_TITLE, close)];
+  const free = async () => {
+    const before = await account.usage();
+    // Another device can hold up one step, which must not keep the server full.
+    const steps = await Promise.allSettled([account.freeQuota(), account.expireFiles()]);
+    await replica.forgetHistory();
+    const after = await usageAfter(account, before);
+    onFreed();
+    const errors = steps.flatMap((step) => (step.status === 'rejected' ? [step.reason] : []));
+    return (
+      <>
+        <p>{describeFreed(before, after)}</p>
+        {errors.map((error) => (
+          <ErrorNotice key={error} error={error} />
+        ))}
+        <p>In a space, only a computer can free what was deleted in Files.</p>
+      </>
+    );
+  };
+  if (outcome) return outcome;
   return (
-    <Form submit="Delete history" kind="danger" onSubmit={submit} onCancel={close}>
+    <Form submit="Delete history" kind="danger" onSubmit={() => run(free)} onCancel={close}>
       <p>
-        Earlier versions of your private items, and those you deleted, can no longer be restored.
-        Your current items stay.
+        This permanently deletes your Trash and all earlier versions of your private items and files.
+        Current ones stay. In spaces that you own, files that are no longer attached to an item are
+        deleted for everyone.
       </p>
       <p>
-        In the spaces that you own, files that are no longer attached to an item are deleted for
-        everyone, whoever added them.
+        Sync your other devices and save a copy first. A file is lost too if only an unsynced device
+        uses it, or an app mentions it only in text or a summary.
       </p>
-      <p>
-        An attached file is deleted too if an app mentions it only in text or in a summary, or only
-        on a device that has not synced. Let all your devices sync first.
-      </p>
-      <p>
-        The server and your other devices wait up to 14 days before deleting, or less if their clock
-        jumps ahead. Damage to the data on this device can become permanent. Save a copy of anything
-        important first.
-      </p>
+      <p>If your server is over half full, deletion is immediate. Otherwise it waits up to 14 days.</p>
     </Form>
   );
 }
 
+type MovedProps = { server: string; warnings: string[]; alreadyThere?: boolean };
+
+const Moved = ({ server, warnings, alreadyThere }: MovedProps) => (
+  <>
+    {alreadyThere ? (
+      <p>Your account is already at {server}. Keep that address next to your recovery words.</p>
+    ) : (
+      <>
+        <p>Your account is now at {server}. Write that address next to your recovery words.</p>
+        <p>Open your other devices once, and send new links for any invites that were still open.</p>
+        <p>If your old server delivers this app, install it from the new one and sign in there.</p>
+      </>
+    )}
+    {warnings.map((warning) => (
+      <Notice key={warning} tone="warn">
+        {capitalize(warning)}.
+      </Notice>
+    ))}
+  </>
+);
+
 function Move({ account, close }: AccountProps & { close(): void }) {
-  const [{ monitor }, link] = [usePod(), useText()];
+  const [{ monitor, signal }, link] = [usePod(), useText()];
   const [force, setForce] = useState<boolean>();
   const [progress, setProgress] = useState('');
-  const [done, setDone] = useState<{ server: string; warnings: string[] }>();
+  const { run, outcome } = useOutcome(MOVE_TITLE, close);
   const onProgress = ({ space, left }: { space?: string; left: number }) =>
     setProgress(`Copying ${space ? `space ${space}` : 'your private items'}: ${left} left`);
-  const submit = async (kit: string) => {
+  const move = async (kit: string) => {
     try {
-      const { warnings } = await account.move(link.value.trim(), kit, { force, onProgress });
-      setDone({ server: serverOf((await account.status()).address ?? ''), warnings });
+      const { warnings, alreadyThere } = await account.move(link.value.trim(), kit, { force, onProgress, signal });
+      const server = serverOf((await account.status()).address ?? '');
       await monitor.refresh();
+      return <Moved {...{ server, warnings, alreadyThere }} />;
     } catch (error) {
       if (error instanceof Error && error.message.includes('your handle')) setForce(false);
       throw error;
@@ -94,22 +177,9 @@ function Move({ account, close }: AccountProps & { close(): void }) {
       setProgress('');
     }
   };
-  if (done) {
-    return (
-      <Form submit="Done" onSubmit={close}>
-        <p>Your account is now at {done.server}. Write that address next to your recovery words.</p>
-        <p>Open your other devices once, and send new links for any invites that were still open.</p>
-        <p>If your old server delivers this app, install it from the new one and sign in there.</p>
-        {done.warnings.map((warning) => (
-          <Notice key={warning} tone="warn">
-            {capitalize(warning)}.
-          </Notice>
-        ))}
-      </Form>
-    );
-  }
+  if (outcome) return outcome;
   return (
-    <KitForm submit="Move my account" onSubmit={submit} onCancel={close}>
+    <KitForm submit="Move my account" onSubmit={(kit) => run(() => move(kit))} onCancel={close}>
       <p>
         Your items, files and the spaces that you created are copied through this device. Keep the
         app open. If it stops, start again: your old server is used until the copy is complete.
