@@ -335,8 +335,27 @@ export class Pod {
 
   #connect(device, address) {
     const line = this.line((replica) => replica.dial(device));
-    const told = { ...line, despaired: () => this.#tellStandings() };
+    const closed = (socket) => {
+      line.closed(socket);
+      this.#forgetIfReplaced(device);
+    };
+    const told = { ...line, closed, despaired: () => this.#tellStandings() };
     return new Connection([address], told, { isAwaited: this.#isAwaited });
+  }
+
+  /**
+   * Stops dialling a removed device, such as the host before a move. Its successor may answer at its
+   * address, so another connection must be working.
+   */
+  #forgetIfReplaced(device) {
+    const hasOther = [...this.#connections].some(([other, { openAddress }]) => other !== device && openAddress);
+    if (!hasOther || !this.#replica?.isReplaced(device)) return;
+    const connection = this.#connections.get(device);
+    this.#connections.delete(device);
+    connection?.close();
+    this.#peers = this.#peers.filter((peer) => peer.device !== device);
+    // If that is not stored, it is forgotten again after the next start.
+    (async () => this.#disk.keepNote('peers', JSON.stringify(this.#peers)))().catch(() => {});
   }
 
   /** Has connections to others, or none until it is told otherwise. */

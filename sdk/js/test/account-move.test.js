@@ -69,7 +69,9 @@ test("a new device moves the account with its space, passkey, handle and others'
     await doc(replica, 'notes/plan').set({ body: 'after' });
     await uploaded(replica);
   }
-  await Promise.all([returned.close(), member.close(), old.host.stop()]);
+  await old.host.stop();
+  await eventually(async () => (await returned.ask('account.peers', '{}')).map(({ address }) => address), [addressOf(link)]);
+  await Promise.all([returned.close(), member.close()]);
 
   const pod = await closing(t, Rhizome.signIn(undefined, { link, kit }));
   const space = await pod.spaces.open('Trip');

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { readFile, rename } from 'node:fs/promises';
+import { readFile, readdir, rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Rhizome } from '../src/index.js';
@@ -82,7 +82,8 @@ test('a full account says so, and frees its private attachments', { skip }, asyn
 
 /** An account whose folder has a current file, its earlier version, a moved file and a deleted one. */
 async function usedFolder(t) {
-  const account = await newAccount(t, (await (await signupHost(t)).newLink({ quota_bytes: QUOTA })).url);
+  const { host, newLink } = await signupHost(t);
+  const account = await newAccount(t, (await newLink({ quota_bytes: QUOTA })).url);
   const [{ files }, current] = [account.pod, { edited: randomBytes(1e5), moved: randomBytes(12e5) }];
   await files.create('docs');
   await files.upload('docs', 'deleted', randomBytes(2e6));
@@ -92,7 +93,7 @@ async function usedFolder(t) {
   await files.move('docs', 'before', 'moved');
   await files.delete('docs', 'deleted');
   await uploaded(account.pod);
-  return { ...account, current };
+  return { ...account, host, current };
 }
 
 async function assertFiles({ files }, expected) {
@@ -129,8 +130,10 @@ async function syncingPod(t, { pod, current }, cache) {
 }
 
 test('with a pod that keeps files on demand, the host delays the deletion', { skip }, async (t) => {
-  const { pod, current } = await usedFolder(t);
+  const { pod, host, current } = await usedFolder(t);
   const { native } = await syncingPod(t, { pod, current }, { limit_bytes: 1 });
+  const isNote = (path) => path.includes('caches-');
+  await until('the pod has left a file to the host', async () => (await readdir(host.folder, { recursive: true })).some(isNote));
   await pod.account.expireFiles();
   await pod.forgetHistory();
   await until('the pod has the release', async () => (await native.ask('status', {})).storage.attachments === 2);

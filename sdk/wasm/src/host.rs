@@ -353,6 +353,15 @@ impl HostReplica {
         self.lock().device().to_string()
     }
 
+    /// Whether a device was removed, while this one reaches the current voters.
+    #[wasm_bindgen(js_name = isReplaced)]
+    pub fn is_replaced(&self, device: &str) -> bool {
+        let locked = self.lock();
+        let replica = locked.engine().replica();
+        let known = device.parse().ok().and_then(|id| replica.control().state().device(&id));
+        known.is_some_and(|it| !it.is_live()) && replica.may_order()
+    }
+
     /// Another device has opened a connection to this one; returns its number.
     pub fn called(&mut self) -> u32 {
         self.lock().called()
