@@ -8,11 +8,11 @@
 //   parts      bytes of the files, by number and offset; a Blob if a worker wrote the whole file
 //   answers    answers to other tabs that may not have arrived, by what was asked; sealed as the keys are
 //
-// `blocks.js` has two more stores. In a worker, closed files and the index stay on disk.
+// `blocks.js` has two more stores. In a worker, closed files (`file-parts.js`) and the index stay on disk.
 
 import { RhizomeError } from '../error.js';
-import { BlobPart } from './blob-part.js';
 import { BLOCK_STORES, BlockStore } from './blocks.js';
+import { FileParts } from './file-parts.js';
 import { Host } from './host.js';
 import { IndexFile } from './index-file.js';
 import { MemoryDisk } from './memory.js';
@@ -28,9 +28,6 @@ const STORES = ['identity', 'names', 'parts', 'answers'];
 
 /** A replica with a larger journal moves to a worker. */
 const LARGE_BYTES = 4 << 20;
-
-/** In a worker, a file with more than this in memory becomes a Blob when it is opened. */
-const RESIDENT_BYTES_MAX = 1 << 20;
 
 /** The SDK's worker turns this on. */
 export const paging = { isOn: false };
@@ -113,8 +110,7 @@ export class BrowserDisk extends Host {
   #reserve;
   #compactionsLeft = 0;
   #stores = STORES;
-  /** The files that `#appendAsBlob` has written, and that `#join` only reads back. */
-  #storedBlobs = new Set();
+  #parts;
   #noteLarge;
 
   /** Resolves once the files are too large for a page's memory. */
@@ -225,9 +221,10 @@ export class BrowserDisk extends Host {
     }
     each(names, (name, number) => this.#numbers.set(name, number));
     this.#lastNumber = Math.max(0, ...names[1]);
+    this.#parts = this.#fileParts();
     // One at a time, so that a journal that does not fit into memory can still move into Blobs.
     for (const [name, number] of this.#numbers) {
-      if (await this.#loadFile(name, number)) counts.set(number, 1);
+      if (await this.#parts.load(name, number)) counts.set(number, 1);
     }
     const many = [...counts.keys()].filter((number) => counts.get(number) > PARTS_MAX);
     if (many.length > 0) setTimeout(() => this.#join(many), JOINED_AFTER_MS);
@@ -235,28 +232,13 @@ export class BrowserDisk extends Host {
     this.#measure();
   }
 
-  /** Resolves with whether the file was turned into a Blob. */
-  async #loadFile(name, number) {
-    const [keys, values] = await this.#rows(number);
-    const resident = values.reduce((sum, value) => sum + (value instanceof Blob ? 0 : value.length), 0);
-    const part = async (value) => {
-      if (!(value instanceof Blob)) return value;
-      return this.#isPaged ? this.#blobPart(value) : new Uint8Array(await value.arrayBuffer());
-    };
-    const parts = await Promise.all(values.map(part));
-    this.#memory.create(name, filled(keys.map(([, offset], at) => [offset, parts[at]])));
-    if (!this.#isPaged || resident <= RESIDENT_BYTES_MAX) return false;
-    await this.#store(name, number);
-    values.filter((value) => !(value instanceof Blob)).forEach(release);
-    return true;
-  }
-
-  #rows(number) {
-    return rowsOf(this.#database.transaction('parts').objectStore('parts'), partsOf(number));
-  }
-
-  #blobPart(blob) {
-    return new BlobPart(blob, () => this.doubted());
+  #fileParts() {
+    return new FileParts(this.#memory, {
+      rows: (number) => rowsOf(this.#database.transaction('parts').objectStore('parts'), partsOf(number)),
+      replace: (number, whole) => this.#change(['identity', 'parts'], 'default', (stores) => replace(stores, number, whole)),
+      numberOf: (name) => this.#numbers.get(name),
+      onReadError: () => this.doubted(),
+    }, this.#isPaged);
   }
 
   #blockStore(info) {
@@ -296,49 +278,8 @@ export class BrowserDisk extends Host {
       while (this.#isBusy) await this.settled();
       // It may have been renamed or removed since.
       const [name] = [...this.#numbers].find(([, other]) => other === number) ?? [];
-      if (!this.#isClosed && name !== undefined) await this.#store(name, number).catch(() => {});
+      if (!this.#isClosed && name !== undefined) await this.#parts.store(name, number).catch(() => {});
     }
-  }
-
-  async #store(name, number) {
-    const isStored = this.#storedBlobs.delete(number);
-    const value = this.#isPaged ? !isStored && this.#toBlob(name) : this.#memory.bytes(name);
-    const parts = this.#memory.parts(name);
-    const write = (stores) => replace(stores, number, value);
-    const isWritten = isStored || (await this.#change(['identity', 'parts'], 'default', write).then(() => true, () => false));
-    if (!this.#isPaged) return release(value);
-    // The browser holds a new Blob in memory. The database's copy is a file.
-    const [, rows] = isWritten ? await this.#rows(number) : [[], []];
-    const isUnchanged = this.#numbers.get(name) === number && this.#memory.parts(name) === parts && parts.length === 1;
-    if (isUnchanged && rows.length === 1 && rows[0].size === parts[0].length) this.#replaceParts(name, rows[0]);
-  }
-
-  /** Moves a file's bytes out of this thread's memory. */
-  #toBlob(name) {
-    const bytes = this.#memory.bytes(name);
-    const blob = new Blob([bytes]);
-    release(bytes);
-    this.#replaceParts(name, blob);
-    return blob;
-  }
-
-  #replaceParts(name, blob) {
-    this.#memory.remove(name);
-    this.#memory.create(name, [this.#blobPart(blob)]);
-  }
-
-  /** Has a closed file that is not written yet stored as a Blob: pruning writes a whole journal at once. */
-  #appendAsBlob(name, number) {
-    const appends = this.#changes.filter(({ appendsTo }) => appendsTo === number);
-    const bytes = appends.reduce((sum, { part }) => sum + (part?.length ?? 0), 0);
-    if (bytes === 0 || bytes !== this.#memory.size(name) || appends[0].offset !== 0) return;
-    const blob = this.#toBlob(name);
-    for (const change of appends) {
-      release(change.part);
-      change.part = undefined;
-    }
-    appends[0].part = blob;
-    this.#storedBlobs.add(number);
   }
 
   /** Rejects if a row is missing. */
@@ -522,7 +463,7 @@ export class BrowserDisk extends Host {
     if (size === this.#memory.size(name)) {
       // A segment is closed. Chromium stores it best as one value, but that must not fail a write.
       const number = this.#number(name);
-      if (this.#isPaged) this.#appendAsBlob(name, number);
+      this.#parts.appendAsBlob(name, number, this.#changes.filter(({ appendsTo }) => appendsTo === number));
       setTimeout(() => (this.#joining = this.#joining.then(() => this.#join([number]))));
       return;
     }
@@ -717,7 +658,7 @@ export class BrowserDisk extends Host {
     for (const { undo } of [...changes, ...this.#changes].reverse()) undo();
     for (const { reject } of [...waiting, ...this.#waiting]) reject(error);
     [this.#changes, this.#waiting] = [[], []];
-    this.#storedBlobs.clear();
+    this.#parts?.forgetAppends();
     this.lost(error);
   }
 
@@ -746,19 +687,6 @@ function damaged(how) {
 
 /** The IV with which the keys were first encrypted: random, and no secret. */
 const markOf = (identity) => identity?.mark ?? String(identity?.iv);
-
-/**
- * The parts of a file, with zeros where one is missing: the replica finds that damage, and what is
- * appended does not take the offset of a part that is there.
- */
-function filled(parts) {
-  let size = 0;
-  return parts.flatMap(([offset, bytes]) => {
-    const gap = Math.max(0, offset - size);
-    size += gap + bytes.length;
-    return gap ? [new Uint8Array(gap), bytes] : [bytes];
-  });
-}
 
 const partsOf = (number) => IDBKeyRange.bound([number, 0], [number, Infinity]);
 

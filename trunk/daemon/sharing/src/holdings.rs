@@ -106,7 +106,8 @@ impl Membership {
                 format!("sync your other devices, or: rhizome space rescue {}", word(name));
             warning("this device lacks your current member key, which a restore needs", &action)
         });
-        let unrecorded = (!is_removed && self.is_move_unrecorded(&space, entry).await?).then(|| {
+        let is_unrecorded = !is_removed && self.is_move_unrecorded(&space, entry).await?;
+        let unrecorded = is_unrecorded.then(|| {
             self.slot().wake();
             warning("it has moved, and a restore would not find it yet", "no action needed; saving")
         });
