@@ -22,7 +22,9 @@ export async function verdict(backend, app, receipt) {
       if (code === 'invalid-argument') return false;
       // A closed pod has the same code as a conflict, and must not look like a rejection.
       if (code === 'failed-precondition' && !message.startsWith('write conflicts')) throw unconfirmed('write', message);
-      if (code !== 'deadline-exceeded') throw error;
+      // A pod reopens a space when its member's role changes. One that stops fails the next request.
+      const isReopening = code === 'unavailable' && message.startsWith('identity is closed');
+      if (code !== 'deadline-exceeded' && !isReopening) throw error;
     }
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
