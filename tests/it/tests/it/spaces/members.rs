@@ -77,7 +77,7 @@ async fn roles_change_and_a_removed_member_gets_nothing_new() {
     write(&ana, "gift", "surprise");
     eventually(&ben, "space show Trip", |space| space["state"] == "removed").await;
     refused(&ben, "data get notes/gift --space Trip", 5, "does not exist");
-    refused(&ben, "data set notes/x a=1 --space Trip", 4, "removed from the space");
+    refused(&ben, "data set notes/x a=1 --space Trip", 4, "or was removed from it");
     reads(&ben, "by", "train").await;
 
     admit(&ana, &ben);
