@@ -8,6 +8,9 @@ const FOLDER = 'rhizome-reserve';
 const SHARE = 1 / 4;
 const BYTES_MIN = 64 << 10;
 
+/** Held in addition: Chromium underestimates small writes, and lets them exceed the quota. */
+const OVERSHOOT_BYTES = 512 << 10;
+
 /** The reserve is resized in steps of this factor. */
 const STEP = 1.25;
 
@@ -37,8 +40,8 @@ export class Reserve {
 
   async #grow() {
     const file = await (await folder(true)).getFileHandle(this.#file, { create: true });
-    const least = Math.max((await file.getFile()).size * STEP, BYTES_MIN / 4);
-    for (let bytes = this.#wanted; bytes >= least; bytes /= STEP) {
+    const least = Math.max((await file.getFile()).size + 1, BYTES_MIN / 4);
+    for (let bytes = this.#wanted + OVERSHOOT_BYTES; bytes >= least; bytes /= STEP) {
       const stream = await file.createWritable();
       try {
         await stream.truncate(Math.floor(bytes));

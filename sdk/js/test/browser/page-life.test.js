@@ -36,7 +36,9 @@ test('a pod outlasts what a browser does to its page', { skip }, async (t) => {
 });
 
 async function freesStorage({ site: { origin } }, page, devtools) {
-  await devtools.send('Storage.overrideQuotaForOrigin', { origin, quotaSize: 3_000_000 });
+  const setQuota = (quotaSize) => devtools.send('Storage.overrideQuotaForOrigin', { origin, quotaSize });
+  await page.exposeFunction('setQuota', setQuota);
+  await setQuota(3_000_000);
   const steps = await page.evaluate(async () => {
     await globalThis.open('full');
     const { db, rhizome } = globalThis;
@@ -46,6 +48,8 @@ async function freesStorage({ site: { origin } }, page, devtools) {
     const save = (length) => outcome(scans.add({ a: random(length), b: random(length) }));
     let full;
     for (const length of [60_000, 5_000, 100]) while ((full = await save(length)) === 'ok');
+    // Small writes sometimes exceed the quota by about 230 kB. Lowering it makes that happen every time.
+    await globalThis.setQuota((await navigator.storage.estimate()).usage - 400_000);
     const batch = db.batch();
     for (const { ref } of await scans.get()) batch.delete(ref);
     const all = [full, await outcome(batch.commit()), await outcome(rhizome.forgetHistory())];
