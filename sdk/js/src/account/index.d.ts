@@ -66,7 +66,7 @@ export interface ExportOptions {
 export interface MoveOptions {
   /** `left` counts the changes and attachments that remain, in `space` or else in the private data. */
   onProgress?(progress: { space?: string; left: number }): void;
-  /** Gives up a handle that cannot move, and the invites in its inbox. */
+  /** Releases a handle that cannot move, and the invites in its inbox. */
   force?: boolean;
   /** Ignored once the new host starts to take over: the move then runs to its end. */
   signal?: AbortSignal;

@@ -457,7 +457,7 @@ export class Tabs {
     return worker;
   }
 
-  /** Gives up the lead at a moment without writes, so that the next leader opens the pod in a worker. */
+  /** Steps down at a moment without writes, so that the next leader opens the pod in a worker. */
   async #moveToWorker(router) {
     const worker = await this.#startWorker();
     worker?.terminate();
