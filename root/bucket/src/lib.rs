@@ -21,7 +21,7 @@ pub use envelope::{decode, encode};
 pub use object_store;
 pub use records::BucketRecords;
 pub use s3::{Credentials, S3Config, S3ConfigError};
-pub use volume::{Damage, Ownership, Volume};
+pub use volume::{Damage, Ownership, Volume, VolumeFile, VolumeState};
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

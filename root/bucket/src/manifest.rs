@@ -14,7 +14,7 @@ pub(crate) enum Extent {
 }
 
 impl Extent {
-    fn len(&self) -> u64 {
+    pub(crate) fn len(&self) -> u64 {
         match self {
             Self::Inline(bytes) => bytes.len() as u64,
             Self::Pack(_, len) => *len,

@@ -2,9 +2,11 @@
 
 mod packing;
 mod repair;
+mod state;
 mod transfer;
 
 pub use repair::Damage;
+pub use state::{VolumeFile, VolumeState};
 
 use crate::envelope::corrupt;
 use crate::fencing::Writer;

@@ -58,6 +58,16 @@ impl Volume {
     ///
     /// Fails if the disk or the bucket fails, or the volume is corrupt.
     pub fn export(bucket: &Bucket, folder: &str, target: &dyn Disk) -> io::Result<()> {
+        Self::with_state(bucket, folder, &|state, _| state.write_files(target))
+    }
+
+    /// Visits one state of a volume, with the base of its stored head. Starts again if the owner
+    /// has packed meanwhile.
+    pub(super) fn with_state<T>(
+        bucket: &Bucket,
+        folder: &str,
+        visit: &dyn Fn(Ownership, u64) -> io::Result<T>,
+    ) -> io::Result<T> {
         for _ in 0..EXPORT_ATTEMPTS_MAX {
             let mut state = Ownership::read(bucket, folder)?;
             let base = state.head.base;
@@ -68,7 +78,7 @@ impl Volume {
             if was_packed()? {
                 continue;
             }
-            let written = replayed.and_then(|_| state.write_files(target));
+            let written = replayed.and_then(|_| visit(state, base));
             if written.is_ok() || !was_packed()? {
                 return written;
             }
@@ -87,7 +97,7 @@ impl Ownership {
         Ok(())
     }
 
-    fn read_extents(
+    pub(super) fn read_extents(
         &self,
         extents: &[Extent],
         visit: &mut dyn FnMut(&[u8]) -> io::Result<()>,
