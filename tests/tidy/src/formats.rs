@@ -122,6 +122,8 @@ const OTHERS: &[(&str, &str)] = &[
     ("folder-directory.md", "trunk/folders/directory/fixtures/paths-v1.bin"),
     ("frame.md", "root/net/fixtures/frames-v1.bin"),
     ("host-backup.md", "trunk/hosting/admin/fixtures/host-backup-v1.json"),
+    ("host-backup.md", "trunk/hosting/admin/fixtures/host-backup-v2.json"),
+    ("host-backup.md", "trunk/hosting/admin/fixtures/catalog-v1.json"),
     ("host-backup.md", "trunk/daemon/host/fixtures/audit-v1.json"),
     ("import.md", "trunk/documents/import/fixtures/v1.json"),
     ("index-root.md", "root/store/fixtures/values-6.bin"),

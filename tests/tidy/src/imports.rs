@@ -477,19 +477,6 @@ pub const TABLE: &[Row] = &[
         ],
     ),
     io(
-        "trunk/hosting/admin",
-        &[
-            "root/store",
-            "root/records",
-            "trunk/documents/api",
-            "trunk/daemon/home",
-            "trunk/daemon/node",
-            "trunk/daemon/host",
-            "trunk/daemon/service",
-            "trunk/daemon/http",
-        ],
-    ),
-    io(
         "trunk/hosting/fleet",
         &[
             "root/identity",
@@ -505,6 +492,21 @@ pub const TABLE: &[Row] = &[
             "trunk/daemon/enroll",
             "trunk/daemon/host",
             "trunk/daemon/http",
+        ],
+    ),
+    io(
+        "trunk/hosting/admin",
+        &[
+            "root/store",
+            "root/records",
+            "root/bucket",
+            "trunk/documents/api",
+            "trunk/daemon/home",
+            "trunk/daemon/node",
+            "trunk/daemon/host",
+            "trunk/daemon/service",
+            "trunk/daemon/http",
+            "trunk/hosting/fleet",
         ],
     ),
     io(

@@ -31,7 +31,11 @@ for (const release of releasesSince('250cd8e3')) {
   test(`an account of ${release} returns from the host backup`, { skip }, async (t) => {
     const recording = await Recording.open(t, release, 'fediverse');
     await recording.restoreHost();
-    await assertHost(recording);
+    postponeSnapshot(recording);
+    const [, home] = [await startHost(recording), await recording.start('home')];
+    await assert.rejects(readHosted(recording.expected.token), /401/, 'the app may have been signed out since');
+    const { token } = await untilOk('the app signs in again', () => signIn(home));
+    assertContains(await readHosted(token), corrected(recording.expected.hosted));
   });
 
   test(`an account of ${release} returns from its pod to a host that lost it`, { skip }, async (t) => {

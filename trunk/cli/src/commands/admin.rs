@@ -219,7 +219,7 @@ pub(super) async fn perform(command: AdminCommand, context: &Context) -> Result<
         AdminCommand::Social(command) => command.perform(context).await?,
         AdminCommand::Storage(command) => return storage::perform(command, context).await,
         AdminCommand::Tenant(command) => tenant(command, context).await?,
-        AdminCommand::Backup(command) => backup::perform(command, context).await?,
+        AdminCommand::Backup(command) => return backup::perform(command, context).await,
         AdminCommand::Operations(command) => return operations::perform(command, context).await,
     }
     Ok(Exit::Ok)

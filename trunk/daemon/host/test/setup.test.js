@@ -93,6 +93,13 @@ test("behind a proxy, the unit runs the host as the folder's owner", async (t) =
   assert.deepEqual((await schedule()).data.backups, data.backups, 'omitted flags keep their values');
   assert.equal((await schedule('--no-backup')).data.backups.enabled, false);
   assert.match((await schedule('--backup-to', join(dir, 'inside'))).error.message, /inside the host's folder/);
+  const bucket = join(root, 'bucket.json');
+  const refusal = async () => (await schedule('--backup-to', bucket)).error.message;
+  fs.writeFileSync(bucket, '');
+  assert.match(await refusal(), /neither a folder nor a bucket's file/);
+  fs.writeFileSync(bucket, JSON.stringify({ version: 1, bucket: 's3://b', endpoint: 'http://127.0.0.1:1', secret: '', heartbeat_ms: 100 }));
+  fs.chownSync(bucket, uid, gid);
+  assert.ok(Object.values((await schedule('--backup-to', bucket)).data.backups.units)[0].includes('bucket.json'));
   assert.match(fs.readFileSync(join(root, 'rhizome-backup.timer'), 'utf8'), /^OnCalendar=/m);
   const [, nightly] = /^ExecStart=(.*)/m.exec(fs.readFileSync(join(root, 'rhizome-backup.service'), 'utf8'));
   await promisify(execFile)('/bin/sh', ['-c', `${nightly} && ${nightly}`], { uid, gid, env: {} });

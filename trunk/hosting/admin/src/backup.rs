@@ -1,143 +1,184 @@
-//! Backups of a host's folder, as specified in `docs/format/host-backup.md`.
+//! Backups of a host, as specified in `docs/format/host-backup.md`.
 //!
 //! They are made by the operator's process, which changes none of the host's files and takes none
-//! of its locks. All functions block.
+//! of its locks. A source (`copy` for a folder, `shared` for a bucket) hands files to a `builder`,
+//! which writes those that changed to a `store` (`folder` or `bucket`). All functions block.
 
+mod bucket;
+mod builder;
 mod copy;
 mod destination;
+mod folder;
 mod manifest;
 mod restore;
+mod restored;
 mod segments;
 mod shared;
+mod store;
 
+pub use bucket::init_bucket;
 pub use destination::check_destination;
+pub use manifest::Unreadable;
 pub use restore::restore;
-pub use shared::SharedData;
+pub use restored::mark_restored;
+pub use rhizome_host::health::uses_bucket;
+pub use store::check_is_path;
 
-use manifest::{DATA, Manifest};
+use builder::Builder;
+use manifest::HOST_KEY;
 use rhizome_api::format::moment;
 use rhizome_api::operations::HostBackup;
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
 use rhizome_home::platform::real_folder;
-use rhizome_store::{create_private_folder, sync_folder};
-use std::fs::{self, File, TryLockError};
-use std::io;
+use serde::Serialize;
 use std::num::NonZeroUsize;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::{fs, io};
+use store::History;
 
 /// Receives the phase, and the numbers of files and bytes done in it.
 pub type Progress<'a> = &'a dyn Fn(&'static str, u64, u64);
 
 const PREFIX: &str = "rhizome-host-";
 
-/// Holds a copy until it is complete. The next run deletes what an interrupted one left there.
-const UNFINISHED: &str = ".rhizome-unfinished";
+const RETENTION_SUSPENDED: &str =
+    "no old backup was deleted, because the last copy of an unreadable tenant is damaged";
 
-const LOCK: &str = ".rhizome-lock";
+/// How to make a backup.
+#[derive(Clone, Copy, Default)]
+pub struct Options<'a> {
+    /// The `storage_file` setting of a host in a bucket.
+    pub storage_file: Option<&'a Path>,
+    /// Deletes this host's oldest backups beyond this number.
+    pub keep: Option<NonZeroUsize>,
+    /// Copies every readable file again, instead of sharing it with earlier backups.
+    pub is_full: bool,
+}
 
-/// Copies the host in `dir` to a new folder in `to`, and verifies the copy. With `keep`, it then
-/// deletes this host's oldest backups in `to` beyond that number.
+/// A stored backup.
+#[derive(Debug, Serialize)]
+pub struct Backup {
+    /// Its location and size.
+    #[serde(flatten)]
+    pub summary: HostBackup,
+    /// The tenants whose state at that time it lacks.
+    pub unreadable: Vec<Unreadable>,
+}
+
+/// A backup that was just made.
+#[derive(Debug, Serialize)]
+pub struct Created {
+    /// The backup.
+    #[serde(flatten)]
+    pub backup: Backup,
+    /// The size of the files that were read from the host, because they were new or had changed.
+    pub copied_bytes: u64,
+    /// Why old backups still take space.
+    #[serde(skip)]
+    pub warnings: Vec<String>,
+}
+
+/// The backups in a folder or bucket, oldest first.
+#[derive(Debug, Default, Serialize)]
+pub struct Listing {
+    /// Those whose manifest is readable.
+    pub backups: Vec<Backup>,
+    /// The paths of the others.
+    pub damaged: Vec<String>,
+}
+
+/// Backs up the host in `dir`, and verifies what it copies. `to` is a folder, or a file that
+/// [`init_bucket`] wrote. An unreadable tenant is reported in the result, and keeps its last copy.
 ///
 /// # Errors
 ///
-/// Fails if `dir` is not a host's folder or contains `to`, or if a file cannot be copied.
+/// Fails if `dir` is not a host's folder or contains `to`, if the host's own files or its bucket
+/// cannot be read, or if the destination fails.
 pub fn create(
     dir: &Path,
     to: &Path,
-    keep: Option<NonZeroUsize>,
+    options: Options<'_>,
     progress: Progress<'_>,
-) -> Result<HostBackup, ApiError> {
-    create_with(dir, None, to, keep, progress)
+) -> Result<Created, ApiError> {
+    check_is_host(dir)?;
+    check_is_path(to)?;
+    let (to, key) = (&real_folder(to), dir.join(HOST_KEY));
+    check_is_outside(dir, to)?;
+    let host = blake3::hash(&fs::read(&key).map_err(failed("read", &key))?).to_string();
+    let (store, mut draft) = store::begin(dir, to)?;
+    let history = History::new(&*store, &host);
+    let previous = if options.is_full { None } else { history.newest()? };
+    let scratch = draft.scratch();
+    let mut builder = Builder::new(&mut *draft, previous.as_ref(), clock::now_ms(), progress);
+    if uses_bucket(dir) {
+        shared::host(dir, options.storage_file, &scratch, &mut builder)?;
+        copy::host(dir, &|name| rhizome_fleet::is_node_file(dir, name), &mut builder)?;
+    } else {
+        copy::host(dir, &|_| false, &mut builder)?;
+    }
+    let may_delete = builder.add_last_copies(&history)?;
+    let (manifest, copied_bytes) = builder.finish()?;
+    manifest.check(&dir.display().to_string())?;
+    let time = moment(manifest.created_ms).replace([':', 'Z'], "");
+    let name = format!("{PREFIX}{time}.{:03}Z", manifest.created_ms % 1000);
+    let (mut expired, mut warnings) = (Vec::new(), Vec::new());
+    match options.keep {
+        Some(keep) if may_delete => expired.extend(history.names().skip(keep.get() - 1)),
+        Some(_) => warnings.push(RETENTION_SUSPENDED.to_owned()),
+        None => {}
+    }
+    warnings.extend(draft.commit(&name, &manifest, &expired)?);
+    destination::remember(dir, to);
+    Ok(Created { backup: manifest.summary(store.path(&name)), copied_bytes, warnings })
 }
 
-/// Like [`create`]. A node of a host in a bucket needs `shared`.
+/// Lists the backups in a folder or bucket.
 ///
 /// # Errors
 ///
-/// Also fails if the bucket cannot be read.
-pub fn create_with(
-    dir: &Path,
-    shared: Option<&dyn SharedData>,
-    to: &Path,
-    keep: Option<NonZeroUsize>,
-    progress: Progress<'_>,
-) -> Result<HostBackup, ApiError> {
-    if !rhizome_home::is_host(dir) {
-        let message = format!("{} is not the folder of a host", dir.display());
-        return Err(ApiError::new(Problem::PRECONDITION, message).hint("pass its folder as --dir"));
-    }
-    let uses_bucket = rhizome_host::health::uses_bucket(dir);
-    let shared = shared.filter(|_| uses_bucket);
-    if uses_bucket && shared.is_none() {
-        let message = "cannot back up this host: its data is in a bucket, not in its folder";
-        let hint = "rhizome admin backup create --to FOLDER";
-        return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
-    }
-    let to = &real_folder(to);
-    if to.starts_with(real_folder(dir)) {
-        return Err(ApiError::new(Problem::INVALID, "a backup must be outside the host's folder"));
-    }
-    create_private_folder(to).map_err(failed("create", to))?;
-    let _lock = lock(to)?;
-    let staging = Staging::new(to)?;
-    let (data, now_ms) = (staging.0.join(DATA), clock::now_ms());
-    let manifest = match shared {
-        Some(shared) => shared::host(dir, shared, &data, now_ms, progress)?,
-        None => copy::host(dir, &data, now_ms, progress)?,
-    };
-    manifest.write(&staging.0)?;
-    verify(&staging.0, progress)?;
-    let time = moment(manifest.created_ms).replace([':', 'Z'], "");
-    let path = to.join(format!("{PREFIX}{time}.{:03}Z", manifest.created_ms % 1000));
-    fs::rename(&staging.0, &path)
-        .and_then(|()| sync_folder(to))
-        .map_err(failed("create", &path))?;
-    destination::remember(dir, to);
-    if let Some(keep) = keep {
-        let mut older = backups_in(to)?;
-        older.retain(|one| {
-            *one != path && Manifest::read(one).is_ok_and(|it| it.same_host(&manifest))
-        });
-        for old in older.iter().rev().skip(keep.get() - 1) {
-            // Renamed first, so that an interruption leaves no partial backup.
-            let deleted = fs::rename(old, &staging.0).and_then(|()| remove(&staging.0));
-            deleted.map_err(failed("delete the old backup", old))?;
+/// Fails if it cannot be read.
+pub fn list(path: &Path) -> Result<Listing, ApiError> {
+    let (store, mut listing) = (store::open(path)?, Listing::default());
+    for name in store.names() {
+        match store.intact_manifest(&name)? {
+            Some(manifest) => listing.backups.push(manifest.summary(store.path(&name))),
+            None => listing.damaged.push(store.path(&name)),
         }
     }
-    Ok(manifest.summary(&path))
+    Ok(listing)
 }
 
-/// Checks every file of the backup at `path`, or of the newest backup in that folder.
+/// Checks every file of the backup at `path`. If that is a folder of backups or a bucket, it checks
+/// the one with this name, or the newest.
 ///
 /// # Errors
 ///
 /// Fails if there is no backup, or a file is missing or differs from the manifest.
-pub fn verify(path: &Path, progress: Progress<'_>) -> Result<HostBackup, ApiError> {
-    let path = find(path)?;
-    let (manifest, mut bytes) = (Manifest::read(&path)?, 0);
+pub fn verify(path: &Path, name: Option<&str>, progress: Progress<'_>) -> Result<Backup, ApiError> {
+    let (store, backup) = store::find(path, name)?;
+    let (manifest, mut bytes) = (store.manifest(&backup)?, 0);
     for (done, (name, entry)) in (1..).zip(&manifest.files) {
-        entry.check(&path.join(DATA).join(name), &mut io::sink())?;
+        store.read(&backup, name, entry, &mut io::sink())?;
         bytes += entry.bytes;
         progress("files verified", done, bytes);
     }
-    Ok(manifest.summary(&path))
+    Ok(manifest.summary(store.path(&backup)))
 }
 
-fn find(path: &Path) -> Result<PathBuf, ApiError> {
-    if path.join(manifest::FILE).exists() {
-        return Ok(path.to_owned());
+fn check_is_host(dir: &Path) -> Result<(), ApiError> {
+    if rhizome_home::is_host(dir) {
+        return Ok(());
     }
-    backups_in(path)?.pop().ok_or_else(|| {
-        ApiError::new(Problem::UNKNOWN_NAME, format!("no host backup in {}", path.display()))
-    })
+    let message = format!("{} is not the folder of a host", dir.display());
+    Err(ApiError::new(Problem::PRECONDITION, message).hint("pass its folder as --dir"))
 }
 
-/// Oldest first.
-fn backups_in(folder: &Path) -> Result<Vec<PathBuf>, ApiError> {
-    let names = names(folder).map_err(failed("read", folder))?;
-    let paths = names.iter().filter(|name| name.starts_with(PREFIX)).map(|name| folder.join(name));
-    Ok(paths.filter(|path| path.is_dir()).collect())
+fn check_is_outside(dir: &Path, path: &Path) -> Result<(), ApiError> {
+    if real_folder(path).starts_with(real_folder(dir)) {
+        return Err(ApiError::new(Problem::INVALID, "a backup must be outside the host's folder"));
+    }
+    Ok(())
 }
 
 /// The sorted names in a folder. Rhizome creates only UTF-8 names, and ignores others.
@@ -148,39 +189,6 @@ fn names(folder: &Path) -> io::Result<Vec<String>> {
     }
     names.sort();
     Ok(names)
-}
-
-fn lock(folder: &Path) -> Result<File, ApiError> {
-    let file = File::options().create(true).read(true).append(true).open(folder.join(LOCK));
-    let file = file.map_err(failed("write to", folder))?;
-    match file.try_lock() {
-        Ok(()) => Ok(file),
-        Err(TryLockError::Error(error)) => Err(failed("lock", folder)(error)),
-        Err(TryLockError::WouldBlock) => {
-            let message = format!("another backup is being written to {}", folder.display());
-            Err(ApiError::new(Problem::PRECONDITION, message))
-        }
-    }
-}
-
-/// The [`UNFINISHED`] folder, which is deleted on drop. The caller holds a lock on its parent.
-struct Staging(PathBuf);
-
-impl Staging {
-    fn new(parent: &Path) -> Result<Self, ApiError> {
-        let path = parent.join(UNFINISHED);
-        remove(&path)
-            .and_then(|()| create_private_folder(&path))
-            .map_err(failed("create", &path))?;
-        Ok(Self(path))
-    }
-}
-
-impl Drop for Staging {
-    fn drop(&mut self) {
-        // The next run tries again.
-        let _ = remove(&self.0);
-    }
 }
 
 fn remove(folder: &Path) -> io::Result<()> {
@@ -195,6 +203,11 @@ fn failed(verb: &str, path: &Path) -> impl FnOnce(io::Error) -> ApiError {
         let message = format!("cannot {verb} {}", path.display());
         ApiError::new(Problem::of_unwritten(&error), message).caused_by(&error)
     }
+}
+
+/// The message and its causes in one line.
+fn describe(error: &ApiError) -> String {
+    error.causes.iter().fold(error.message.clone(), |text, cause| format!("{text}: {cause}"))
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
-//! File permissions, which differ between systems.
+//! File permissions and times, which differ between systems.
 
-use std::fs::File;
+use std::fs::{File, Metadata};
 use std::io;
 use std::path::Path;
 
@@ -10,4 +10,19 @@ pub(crate) fn create_private(path: &Path) -> io::Result<File> {
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     options.write(true).create_new(true).open(path)
+}
+
+/// The file's number, and the Unix time in nanoseconds of its last change. On Unix, no program can
+/// set that time back.
+pub(crate) fn last_change(metadata: &Metadata) -> Option<(u64, u128)> {
+    #[cfg(unix)]
+    {
+        use std::os::unix::fs::MetadataExt;
+        let ns = i128::from(metadata.ctime()) * 1_000_000_000 + i128::from(metadata.ctime_nsec());
+        Some((metadata.ino(), u128::try_from(ns).ok()?))
+    }
+    #[cfg(not(unix))]
+    {
+        Some((0, metadata.modified().ok()?.duration_since(std::time::UNIX_EPOCH).ok()?.as_nanos()))
+    }
 }

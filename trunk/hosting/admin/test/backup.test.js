@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { appendFile, mkdir, readFile, readdir, rm, stat, writeFile } from 'node:fs/promises';
+import { appendFile, cp, mkdir, readFile, readdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Pod, folderWith, until } from '../../../console/test/pod.js';
@@ -45,18 +45,42 @@ test('the recovery words restore a tenant from a backup that was made under load
   await fresh.run('data', 'set', 'notes/after', 'n=0', ...CONFIRMED);
 });
 
-for (const [kind, voters] of [['phone', 1], ['desktop', 3]]) {
-  test(`a restored host does not fork the order of ${voters} voter(s) for a stale device`, async (t) => {
+/** Each way to copy a host resolves with the function that goes back to the copy. */
+const COPIES = {
+  async backup(host, backups) {
+    await host.run('admin', 'backup', 'create', '--to', backups);
+    return () => replaceFromBackup(host, backups);
+  },
+  async snapshot(host, snapshot) {
+    await assert.rejects(host.run('admin', 'storage', 'restored', '--yes'), { stdout: /a host is running/ });
+    await host.stop('SIGKILL');
+    await cp(host.dir, snapshot, { recursive: true, filter: (path) => !path.endsWith('.sock') });
+    await host.start();
+    return async () => {
+      await host.stop('SIGKILL');
+      await rm(host.dir, { recursive: true });
+      await cp(snapshot, host.dir, { recursive: true });
+      assert.deepEqual(await host.run('admin', 'storage', 'restored', '--yes'), { tenants: 1 });
+      await host.start();
+    };
+  },
+};
+
+const CASES = [['backup', 'phone', 1], ['backup', 'desktop', 3], ['snapshot', 'phone', 1]];
+if (process.env.RHIZOME_LONG) CASES.push(['snapshot', 'desktop', 3]);
+
+for (const [copy, kind, voters] of CASES) {
+  test(`a host from a ${copy} does not fork the order of ${voters} voter(s) for a stale device`, async (t) => {
     const [host, backups] = [await startHost(t), await folderWith('backups')];
     const current = await addTenant(t, host, 'Ana');
     const stale = await linkDevice(t, current, kind);
     await until('the voters are planned', async () => (await order(stale)).voters.length === voters);
     await stale.run('data', 'set', 'notes/before', 'n=1', ...CONFIRMED);
     await stale.stop();
-    await host.run('admin', 'backup', 'create', '--to', backups);
+    const goBack = await COPIES[copy](host, backups);
     await current.run('data', 'set', 'notes/not-in-backup', 'n=2', ...CONFIRMED);
     await current.stop();
-    await replaceFromBackup(host, backups);
+    await goBack();
 
     await stale.start();
     await stale.run('data', 'set', 'notes/copied', 'n=3', ...CONFIRMED.with(1, 'copied'));

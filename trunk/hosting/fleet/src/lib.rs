@@ -6,6 +6,7 @@
 //! `heartbeat` stops. See `docs/decision/hosting.md`.
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns connections, files and timers")]
 
+mod bucket_file;
 mod config;
 mod directory;
 mod entry;
@@ -22,9 +23,10 @@ mod repair;
 mod routing;
 mod upkeep;
 
-pub use export::{export, is_node_file};
-pub use migrate::{Migrated, MigrationProgress, migrate, migrate_with};
-pub use operator::{NodeStatus, StorageStatus, mark_restored, status};
+pub use bucket_file::BucketFile;
+pub use export::{Export, ExportedCopy, is_node_file, record_path};
+pub use migrate::{Import, Migrated, MigrationProgress, migrate, migrate_with};
+pub use operator::{NodeStatus, StorageStatus, mark_restored, records, status};
 pub use repair::{Repair, repair};
 pub use rhizome_bucket::{Credentials, S3Config};
 

@@ -3,6 +3,10 @@
 //! Until `node-id` is written the folder is the truth, and the host can still run on it. Each
 //! attempt therefore makes the bucket equal to the folder, and skips the unchanged stores.
 
+mod import;
+
+pub use import::Import;
+
 use crate::config::{CLUSTER_KEY, Cluster, NODE_ID_FILE, STORAGE_FILE, StorageFile};
 use crate::entry::{TenantCopy, volume_folder};
 use crate::mirror::{Mirror, UNUSED_FOLDER, entry_name, tenant_folders};
@@ -94,21 +98,30 @@ pub fn migrate_with(
         let options = PodOptions { dir: dir.to_owned(), host: true, ..PodOptions::default() };
         let node = runtime.block_on(Node::start(options, rhizome_host::register))?;
         let _entered = runtime.enter();
-        let copied =
-            copy_records(&node, &bucket).and_then(|()| copy_tenants(&node, &bucket, report));
+        let copied = copy_records(&**node.records(), &bucket)
+            .and_then(|()| copy_tenants(&node, &bucket, report));
         runtime.block_on(node.stop());
         progress = copied?;
         write_private(&dir.join(NODE_ID_FILE), unique_name().as_bytes()).map_err(disk_error)?;
     }
     let storage_file = dir.join(STORAGE_FILE);
     if dir.join(PENDING_FILE).exists() {
-        file.write(&storage_file).map_err(disk_error)?;
-        Mirror::scan(&home).map_err(disk_error)?;
-        let ready = Cluster { transport, is_ready: true };
-        bucket.put(CLUSTER_KEY, &encode(&ready)).map_err(unavailable)?;
-        std::fs::remove_file(dir.join(PENDING_FILE)).map_err(disk_error)?;
+        switch(&home, &file, &bucket, &Cluster { transport, is_ready: false })?;
     }
     Ok(Migrated { progress, storage_file, unused_folder: dir.join(UNUSED_FOLDER) })
+}
+
+/// Opens the bucket to nodes. The folder must have its `node-id`.
+fn switch(
+    home: &Home,
+    file: &StorageFile,
+    bucket: &Bucket,
+    host: &Cluster,
+) -> Result<(), ApiError> {
+    file.write(&home.dir().join(STORAGE_FILE)).map_err(disk_error)?;
+    Mirror::scan(home).map_err(disk_error)?;
+    bucket.put(CLUSTER_KEY, &encode(&Cluster { is_ready: true, ..*host })).map_err(unavailable)?;
+    std::fs::remove_file(home.dir().join(PENDING_FILE)).map_err(disk_error)
 }
 
 /// Gives a new storage file the secret of an earlier attempt.
@@ -159,8 +172,8 @@ fn reserve(bucket: &Bucket, cluster: &Cluster) -> Result<(), ApiError> {
     is_ours.then_some(()).ok_or_else(|| occupied.hint(hint))
 }
 
-fn copy_records(node: &Node, bucket: &Bucket) -> Result<(), ApiError> {
-    let (source, target) = (node.records(), BucketRecords(bucket.clone()));
+fn copy_records(source: &dyn Records, bucket: &Bucket) -> Result<(), ApiError> {
+    let target = BucketRecords(bucket.clone());
     let keys = source.list("").map_err(disk_error)?;
     for key in target.list("").map_err(unavailable)? {
         if keys.binary_search(&key).is_err() {
@@ -193,40 +206,51 @@ fn copy_tenants(
         by_name.entry(entry_name(&folder)).or_default().push(folder);
     }
     for (name, folders) in by_name {
-        let mut copies = Vec::new();
-        for folder in &folders {
-            report(progress);
-            copies.push(copy_tenant(node, bucket, folder, &mut progress).map_err(
-                |mut error| {
-                    error.message = format!("cannot copy tenant {name}: {}", error.message);
-                    error
-                },
-            )?);
-        }
-        directory::update(bucket, &name, &|entry| {
-            let earlier = std::mem::replace(&mut entry.copies, copies.clone());
-            entry.erasing.extend(earlier.into_iter().map(|copy| copy.volume.id));
-            entry.erasing.retain(|id| copies.iter().all(|copy| copy.volume.id != *id));
-            Ok(())
-        })?;
+        set_copies(Some(node), bucket, &name, &folders, &mut progress, report)?;
     }
     Ok(progress)
 }
 
+/// Makes `folders` the only copies of a tenant. Without a node, they count as possibly incomplete.
+fn set_copies(
+    node: Option<&Node>,
+    bucket: &Bucket,
+    name: &str,
+    folders: &[IdentityHome],
+    progress: &mut MigrationProgress,
+    report: &dyn Fn(MigrationProgress),
+) -> Result<(), ApiError> {
+    let mut copies = Vec::new();
+    for folder in folders {
+        report(*progress);
+        copies.push(copy_tenant(node, bucket, folder, progress).map_err(|mut error| {
+            error.message = format!("cannot copy tenant {name}: {}", error.message);
+            error
+        })?);
+    }
+    let updated = directory::update(bucket, name, &|entry| {
+        let earlier = std::mem::replace(&mut entry.copies, copies.clone());
+        entry.erasing.extend(earlier.into_iter().map(|copy| copy.volume.id));
+        entry.erasing.retain(|id| copies.iter().all(|copy| copy.volume.id != *id));
+        Ok(())
+    });
+    updated.map(drop)
+}
+
 fn copy_tenant(
-    node: &Node,
+    node: Option<&Node>,
     bucket: &Bucket,
     home: &IdentityHome,
     progress: &mut MigrationProgress,
 ) -> Result<TenantCopy, ApiError> {
     let (genesis, meta, mut notes) = (home.genesis()?, home.meta()?, Notes::default());
     let mut copy = TenantCopy::new(home.folder_name(), &genesis, &home.keys()?, &meta);
-    if home.removed_ms().is_none() {
+    if let Some(node) = node.filter(|_| home.removed_ms().is_none()) {
         // Opening cuts a torn tail, and establishes whether the store is complete.
         notes.read_index(&*node.open(home)?).map_err(disk_error)?;
         node.close_if(genesis.identity_id(), |_| true)?;
     } else {
-        // A removed tenant cannot be opened, so its store counts as possibly incomplete.
+        // A store that is not opened counts as possibly incomplete.
         copy.volume.rollback = Some(unique_name());
     }
     copy.removed_ms = home.removed_ms();

@@ -5,7 +5,7 @@ use crate::entry::Entry;
 use crate::heartbeat::{self, MISSED_MAX};
 use crate::{directory, unavailable};
 use rhizome_api::{ApiError, Problem};
-use rhizome_bucket::{Bucket, decode, unique_name};
+use rhizome_bucket::{Bucket, BucketRecords, decode, unique_name};
 use rhizome_home::clock;
 use serde::Serialize;
 use std::io;
@@ -54,6 +54,16 @@ pub struct NodeStatus {
 pub fn status(dir: &Path, storage_file: Option<&Path>) -> Result<Option<StorageStatus>, ApiError> {
     let file = StorageFile::find(dir, storage_file);
     file.and_then(|file| file.map(read_status).transpose()).map_err(unavailable)
+}
+
+/// The records in the bucket of the host in `dir`. `None` if the host uses local disk.
+///
+/// # Errors
+///
+/// Fails if the storage file cannot be read.
+pub fn records(dir: &Path, storage_file: Option<&Path>) -> Result<Option<BucketRecords>, ApiError> {
+    let file = StorageFile::find(dir, storage_file).map_err(unavailable)?;
+    file.map(|file| file.connect().map(BucketRecords)).transpose().map_err(unavailable)
 }
 
 /// Records that the bucket was restored from a backup: no tenant's writes are confirmed until its

@@ -126,7 +126,7 @@ test('storage errors', { skip }, async (t) => {
     const tenants = async () => (await node.ask('admin.tenant.list', {})).tenants;
     await until('the operator gets advice', async () => /storage repair/.test((await tenants())[0].action));
     assert.match(JSON.stringify(await node.ask('admin.health', {})), /On this node only: 1 not served/);
-    await assert.rejects(node.command(`admin backup create --to ${folder('backups')}`), /is missing/);
+    assert.match((await node.command(`admin backup create --to ${folder('backups')}`)).unreadable[0].error, /is missing/);
     const repair = async () => {
       await node.stop();
       return (await node.command('admin storage repair')).tenants.map((it) => it.repaired);

@@ -4,14 +4,21 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { cpSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { get } from '../../../sites/site/test/support.js';
+import { initBucket } from './backups.js';
 import { APP, Fleet } from './fleet.js';
 import { CREDENTIALS, folder, until } from './servers.js';
 
 const tenants = async (node) => (await node.ask('admin.tenant.list', {})).tenants;
 const visit = (node, name, path) => get(`http://${name}.localhost:${node.port}`, path);
-const backUp = (node) => node.command(`admin backup create --to ${folder('backups')}`);
+
+/** An unreadable tenant fails it, as exit code 9 would. */
+async function backUp(node, to = folder('backups')) {
+  const backup = await node.command(`admin backup create --to ${to} --keep 2`);
+  if (backup.unreadable.length > 0) throw new Error(JSON.stringify(backup.unreadable));
+  return backup;
+}
 
 async function newGuest(host) {
   await host.guest?.kill();
@@ -35,6 +42,32 @@ export const OPERATIONS = {
   backup: {
     async run({ node }) {
       assert.equal((await backUp(node)).identities, (await tenants(node)).length);
+    },
+  },
+
+  'bucket backup': {
+    async prepare(host) {
+      host.backups ??= (await initBucket(host.node, host.fleet.endpoint)).file;
+      await host.laptop.confirm();
+    },
+    run: ({ node, backups }) => backUp(node, backups),
+    async check({ node, backups }) {
+      const listing = await node.command(`admin backup list ${backups}`);
+      assert.deepEqual(listing.damaged, []);
+      for (const { path } of listing.backups) {
+        assert.ok((await node.command(`admin backup verify ${backups} --name ${basename(path)}`)).identities > 0);
+      }
+    },
+  },
+
+  'bucket restore': {
+    async prepare(host) {
+      host.archive ??= await initBucket(host.node, host.fleet.endpoint);
+      host.archive.backup ??= await backUp(host.node, host.archive.file);
+      host.target = await host.fleet.host();
+    },
+    async run({ target, archive }) {
+      assert.equal((await target.command(`admin backup restore ${archive.file}`)).bytes, archive.backup.bytes);
     },
   },
 

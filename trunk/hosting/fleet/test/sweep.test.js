@@ -23,18 +23,20 @@ const SAMPLE = [
   ['publish', 'conflict', /PUT .*blocks/],
   ['admit', 'lost reply', /PUT .*tenants/],
   ['backup', 'unavailable', /GET .*log/],
+  ['bucket backup', 'lost reply', /PUT .*catalog #2/],
+  ['bucket backup', 'no bucket', /GET .*backups\/chunks/],
   ['pin', 'no bucket', /GET \/rhizome\/pins/],
 ];
 
 /** Of the requests that differ only in a block, a tenant or a number, this many get a turn. */
 const SIMILAR_MAX = 4;
-const NUMBERED = /\/(log|packs|blocks|pins|audit|tenants)\//;
+const NUMBERED = /\/(log|packs|chunks|blocks|pins|audit|tenants)\//;
 
 /** Requests that accompany many operations, and the one in which they get their turn. */
 const SHARED = [[/\/nodes/, 'takeover'], [/records\/audit/, 'backup'], [/records\/mirrors\/blog/, 'report']];
 
 /** Errors that claim to know what the bucket holds. */
-const MISREAD = /invitation is required|no site is named|is missing|lost a manifest|cannot verify|already holds/;
+const MISREAD = /invitation is required|no site is named|is missing|lost a manifest|cannot verify|already holds|no backup catalog|is damaged/;
 
 function selected(table) {
   const names = (process.env.RHIZOME_SWEEP ?? '').split(',').filter((name) => name in table);

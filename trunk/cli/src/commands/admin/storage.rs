@@ -1,4 +1,4 @@
-//! `rhizome admin storage`: a host's S3-compatible bucket. These commands need no running host.
+//! `rhizome admin storage`: where a host stores its tenants. These commands need no running host.
 
 use crate::config::PodConfig;
 use crate::context::Context;
@@ -7,10 +7,11 @@ use crate::progress::Progress;
 use crate::table::Table;
 use crate::{platform, prompt, render};
 use clap::{Args, Subcommand};
+use rhizome_admin::backup::{mark_restored, uses_bucket};
 use rhizome_api::{ApiError, Exit, Problem};
 use rhizome_fleet::{Credentials, MigrationProgress, S3Config, StorageStatus};
 use serde_json::json;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 const MIGRATE: &str = "admin.storage.migrate";
 const STATUS: &str = "admin.storage.status";
@@ -27,10 +28,10 @@ pub(crate) enum StorageCommand {
     ///
     /// Reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN. Run it again to
     /// resume.
-    Migrate(MigrateArgs),
+    Migrate(BucketArgs),
     /// Show where tenants are stored, and which nodes serve them.
     Status,
-    /// After restoring the bucket from a backup, make tenants check for lost writes.
+    /// After restoring a snapshot of the folder or bucket, make tenants check for lost writes.
     Restored,
     /// Repair tenants whose log in the bucket has a gap; all nodes must be stopped.
     Repair {
@@ -40,20 +41,20 @@ pub(crate) enum StorageCommand {
     },
 }
 
-/// Flags of `admin storage migrate`.
-#[derive(Args, Debug)]
-pub(crate) struct MigrateArgs {
+/// The flags that name a bucket.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct BucketArgs {
     /// An existing bucket, as s3://BUCKET or s3://BUCKET/PREFIX.
-    bucket: String,
+    pub(super) bucket: String,
     /// The S3 server's address.
     #[arg(long, value_name = "URL")]
-    endpoint: String,
+    pub(super) endpoint: String,
     /// The bucket's region [default: us-east-1].
     #[arg(long)]
-    region: Option<String>,
+    pub(super) region: Option<String>,
     /// Read the credentials from this file for every request, so that they can be renewed.
     #[arg(long, value_name = "FILE")]
-    credentials: Option<PathBuf>,
+    pub(super) credentials: Option<PathBuf>,
 }
 
 impl StorageCommand {
@@ -82,19 +83,28 @@ pub(super) async fn perform(command: StorageCommand, context: &Context) -> Resul
             data["kind"] = if status.is_some() { "bucket" } else { "disk" }.into();
             context.show_local(STATUS, &data, &[], &text);
         }
-        StorageCommand::Restored => {
-            let question = "Mark the bucket as restored? The host will confirm a tenant's changes \
-                            only after all its devices have connected.";
-            prompt::confirm(context, question).await?;
-            let tenants =
-                on_thread(move || rhizome_fleet::mark_restored(&dir, file.as_deref())).await?;
-            let text =
-                format!("Marked {}. Start the nodes now.", counted(tenants, "tenant", "tenants"));
-            let text = render::done(&text, &context.data);
-            context.show_local(RESTORED, &json!({ "tenants": tenants }), &[], &text);
-        }
+        StorageCommand::Restored => restored(file, context).await?,
     }
     Ok(Exit::Ok)
+}
+
+async fn restored(file: Option<PathBuf>, context: &Context) -> Result<(), ApiError> {
+    let (dir, uses_bucket) = (context.dir.clone(), file.is_some() || uses_bucket(&context.dir));
+    // The host could not read the files that root would leave in its folder.
+    if !uses_bucket && platform::would_take_over(&dir.join("identities")) {
+        let message = "cannot mark the host as restored: its folder belongs to another user";
+        let hint = "run this as that user: sudo -u USER rhizome …";
+        return Err(ApiError::new(Problem::LOCAL_FILE, message).hint(hint));
+    }
+    let question = "Mark the host as restored? It will confirm a tenant's changes only after all \
+                    its devices have connected, and Fediverse apps must sign in again.";
+    prompt::confirm(context, question).await?;
+    let tenants = on_thread(move || mark_restored(&dir, file.as_deref())).await?;
+    let start = if uses_bucket { "the nodes" } else { "the host" };
+    let text = format!("Marked {}. Start {start} now.", counted(tenants, "tenant", "tenants"));
+    let text = render::done(&text, &context.data);
+    context.show_local(RESTORED, &json!({ "tenants": tenants }), &[], &text);
+    Ok(())
 }
 
 async fn repair(
@@ -129,8 +139,8 @@ async fn repair(
     Ok(if repairs.iter().all(|it| it.repaired) { Exit::Ok } else { Exit::Partial })
 }
 
-impl MigrateArgs {
-    fn access(&self) -> Result<(S3Config, Credentials), ApiError> {
+impl BucketArgs {
+    pub(super) fn access(&self) -> Result<(S3Config, Credentials), ApiError> {
         let mut config = S3Config {
             url: self.bucket.clone(),
             endpoint: self.endpoint.clone(),
@@ -153,9 +163,9 @@ impl MigrateArgs {
     }
 }
 
-async fn migrate(args: MigrateArgs, context: &Context) -> Result<(), ApiError> {
+async fn migrate(args: BucketArgs, context: &Context) -> Result<(), ApiError> {
     let (config, credentials) = args.access()?;
-    let expiring = matches!(credentials, Credentials::Session(_)).then(|| EXPIRING.to_owned());
+    let kind = credentials.clone();
     if context.running_client().await?.is_some() {
         let error = ApiError::new(Problem::DIR_BUSY, "cannot migrate while the host is running");
         return Err(error.hint("stop its service, or run rhizome stop"));
@@ -184,12 +194,17 @@ async fn migrate(args: MigrateArgs, context: &Context) -> Result<(), ApiError> {
             migrated.unused_folder.display(),
         );
     }
-    let file = migrated.storage_file.display();
-    let warning = format!("back up {file}: the bucket cannot be read without it");
-    let warnings: Vec<_> = [warning].into_iter().chain(expiring).collect();
+    let warnings = storage_warnings(&migrated.storage_file, &kind);
     context.show_local(MIGRATE, &migrated, &warnings, &text);
     context.next_steps(&[("rhizome run --host", "start a node; each needs a copy of that file")]);
     Ok(())
+}
+
+/// What the operator must know about a new storage file.
+pub(super) fn storage_warnings(file: &Path, credentials: &Credentials) -> Vec<String> {
+    let warning = format!("back up {}: the bucket cannot be read without it", file.display());
+    let expiring = matches!(credentials, Credentials::Session(_)).then(|| EXPIRING.to_owned());
+    [warning].into_iter().chain(expiring).collect()
 }
 
 fn describe(status: &StorageStatus, context: &Context) -> String {
@@ -209,7 +224,7 @@ fn describe(status: &StorageStatus, context: &Context) -> String {
 }
 
 /// Runs blocking work outside the runtime, which Ctrl-C then need not wait for.
-async fn on_thread<T: Send + 'static>(
+pub(super) async fn on_thread<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, ApiError> + Send + 'static,
 ) -> Result<T, ApiError> {
     let (sender, receiver) = tokio::sync::oneshot::channel();

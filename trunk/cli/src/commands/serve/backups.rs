@@ -18,14 +18,14 @@ const TIMER: &str = "rhizome-backup.timer";
 /// Starts the comment in the service that holds the [`Settings`].
 const SETTINGS_PREFIX: &str = "# Settings: ";
 
-/// Each backup is a full copy.
 const KEEP: u32 = 3;
 
 /// The backup flags of `serve setup`.
 #[derive(Args, Debug)]
 pub(super) struct BackupArgs {
-    /// Folder for nightly backups, best on another disk [default: beside the host's folder].
-    #[arg(long, value_name = "FOLDER")]
+    /// Folder for nightly backups, best on another disk, or a bucket's file from `admin backup
+    /// init` [default: beside the host's folder].
+    #[arg(long, value_name = "PATH")]
     backup_to: Option<PathBuf>,
     /// Number of nightly backups to keep [default: 3].
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..))]
@@ -60,6 +60,7 @@ impl Schedule {
         let installed = if args.no_service { None } else { Settings::read(&path(SERVICE))? };
         let beside = format!("{}-backups", dir.components().as_path().display());
         let old = installed.unwrap_or(Settings { enabled: true, folder: beside, keep: KEEP });
+        flags.backup_to.as_deref().map_or(Ok(()), rhizome_admin::backup::check_is_path)?;
         let is_requested = flags.backup_to.is_some() || flags.backup_keep.is_some();
         let folder = flags.backup_to.as_ref().map(|to| real_folder(to).display().to_string());
         let settings = Settings {
@@ -105,6 +106,9 @@ impl Schedule {
         let Settings { enabled, folder, keep } = &self.settings;
         match &self.crontab {
             Some(line) => format!("No backups are scheduled. Add with crontab -e:\n  {line}\n"),
+            None if *enabled && Path::new(folder).is_file() => {
+                format!("Nightly backups: the last {keep} in the bucket that {folder} names.\n")
+            }
             None if *enabled => {
                 format!("Nightly backups: the last {keep} in {folder}. Keep a copy elsewhere.\n")
             }
@@ -134,7 +138,11 @@ impl Settings {
             Some("it is inside the host's folder")
         } else if folder.parent().is_some_and(|it| !it.is_dir() && !dir.starts_with(it)) {
             Some("its parent folder does not exist")
-        } else if !args.no_service && folder.exists() && (is_foreign || !folder.is_dir()) {
+        } else if folder.is_file() && rhizome_fleet::BucketFile::read(folder).is_err() {
+            Some("it is neither a folder nor a bucket's file")
+        } else if !args.no_service && folder.is_file() && is_foreign {
+            Some("the file does not belong to the host's user")
+        } else if !args.no_service && folder.exists() && is_foreign {
             Some("it is not a folder of the host's user")
         } else {
             None

@@ -3,22 +3,22 @@
 //! Everything is copied unless it is known to be rebuildable, so new features are covered by
 //! default. Apart from segments and packs, the host replaces files atomically.
 
-use super::manifest::{Entry, Manifest};
-use super::{Progress, UNFINISHED, failed, names, remove, segments};
-use crate::platform::create_private;
+use super::builder::Builder;
+use super::folder::{UNFINISHED, stream};
+use super::manifest::{IDENTITY_PARENTS, Stamp};
+use super::{failed, names, segments};
+use crate::platform::last_change;
 use rhizome_api::{ApiError, Problem};
-use rhizome_store::{create_private_folder, pack_number};
-use std::fs::{self, File};
-use std::io::{self, ErrorKind};
+use rhizome_store::pack_number;
+use std::fs::{self, File, Metadata};
+use std::io::{self, ErrorKind, Read};
 use std::path::Path;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 /// Without an index, a restored replica assumes that it lost writes, and consults its devices.
 const SKIPPED: [&str; 6] =
     ["cache", "hosting-index", "lost+found", "run", "spaces/index", UNFINISHED];
 const SKIPPED_IN_STORE: [&str; 3] = ["LOCK", "index", "index.dropped"];
-
-/// The folders whose children are identities.
-const IDENTITY_PARENTS: [&str; 3] = ["identities", "removed", "spaces"];
 
 /// Each retry needs another compaction or new segment during the copy of one identity.
 const ATTEMPTS_MAX: usize = 20;
@@ -29,100 +29,103 @@ const PASSES_MAX: usize = 4;
 /// Symbolic links are followed, so they could form a cycle.
 const DEPTH_MAX: usize = 32;
 
-struct Copier<'a> {
+/// Two changes within this time can give a file the same timestamp.
+const TICK_MAX: Duration = Duration::from_millis(20);
+/// The same on a file system that stores no fractions of a second.
+const COARSE_TICK_MAX: Duration = Duration::from_secs(3);
+
+struct Copier<'a, 'b> {
     from: &'a Path,
-    to: &'a Path,
-    manifest: Manifest,
     is_excluded: &'a dyn Fn(&str) -> bool,
-    bytes: u64,
-    progress: Progress<'a>,
+    builder: &'a mut Builder<'b>,
 }
 
 enum Failure {
     /// The source changed in a way that invalidates the copy in progress.
     Changed,
+    /// The source is unreadable, which ends the backup only outside an identity.
+    Unreadable(ApiError),
     Fatal(ApiError),
 }
 
+/// Adds the files that the backup does not have yet.
 pub(super) fn host(
     from: &Path,
-    to: &Path,
-    now_ms: u64,
-    progress: Progress<'_>,
-) -> Result<Manifest, ApiError> {
-    add_files(from, to, Manifest::new(now_ms), &|_| false, progress)
-}
-
-/// Copies the files that `manifest` does not list yet.
-pub(super) fn add_files(
-    from: &Path,
-    to: &Path,
-    manifest: Manifest,
     is_excluded: &dyn Fn(&str) -> bool,
-    progress: Progress<'_>,
-) -> Result<Manifest, ApiError> {
-    create_private_folder(to).map_err(failed("create", to))?;
-    let mut copier = Copier { from, to, manifest, is_excluded, bytes: 0, progress };
+    builder: &mut Builder<'_>,
+) -> Result<(), ApiError> {
+    let mut copier = Copier { from, is_excluded, builder };
     for _ in 0..PASSES_MAX {
-        let before = copier.bytes;
+        let before = copier.builder.added_bytes();
         for name in names(from).map_err(failed("read", from))? {
-            if let Err(Failure::Fatal(error)) = copier.entry(&name) {
+            if let Err(Failure::Unreadable(error) | Failure::Fatal(error)) = copier.entry(&name) {
                 return Err(error);
             }
         }
-        if copier.bytes == before {
+        if copier.builder.added_bytes() == before {
             break;
         }
     }
-    Ok(copier.manifest)
+    Ok(())
 }
 
-impl Copier<'_> {
+impl Copier<'_, '_> {
     fn entry(&mut self, name: &str) -> Result<(), Failure> {
-        if is_skipped(name) || self.manifest.files.contains_key(name) || (self.is_excluded)(name) {
+        let is_done = self.builder.manifest().files.contains_key(name);
+        if is_skipped(name) || is_done || (self.is_excluded)(name) {
             return Ok(());
         }
         if name.split('/').count() > DEPTH_MAX {
             return Err(self.failure(name, io::Error::other("folders are nested too deeply")));
         }
         let metadata = fs::metadata(self.from.join(name)).map_err(|it| self.failure(name, it))?;
-        let is_identity = IDENTITY_PARENTS.contains(&split(name).0);
         match metadata.is_dir() {
-            true if is_identity || is_journal(name) => self.whole_folder(name),
+            true if is_identity(name) || is_journal(name) => self.whole_folder(name),
             true => self.folder(name),
             false if metadata.is_file() => self.file(name),
             false => Ok(()),
         }
     }
 
+    fn identity(&mut self, name: &str) -> Result<(), Failure> {
+        if self.builder.has_given_up(name) || self.builder.manifest().folders.contains(name) {
+            return Ok(());
+        }
+        match self.entry(name) {
+            Err(Failure::Unreadable(error)) => self.builder.give_up(name, &error),
+            copied => copied?,
+        }
+        Ok(())
+    }
+
     /// Copies a folder whose files belong together: all of them or, if it is deleted, none.
     fn whole_folder(&mut self, name: &str) -> Result<(), Failure> {
-        if self.manifest.folders.contains(name) {
+        if self.builder.manifest().folders.contains(name) {
             return Ok(());
         }
         for _ in 0..ATTEMPTS_MAX {
             match self.folder(name) {
-                Err(Failure::Changed) => self.discard(name)?,
+                Err(Failure::Changed) => self.builder.discard(name),
                 done => return done,
             }
             fs::metadata(self.from.join(name)).map_err(|it| self.failure(name, it))?;
         }
         let message = format!("cannot back up {name}: it changed during every attempt");
-        Err(Failure::Fatal(ApiError::new(Problem::ABORTED, message).hint("repeat the command")))
+        let error = ApiError::new(Problem::ABORTED, message).hint("repeat the command");
+        Err(Failure::Unreadable(error))
     }
 
     fn folder(&mut self, name: &str) -> Result<(), Failure> {
-        let (from, to) = (self.from.join(name), self.to.join(name));
+        let from = self.from.join(name);
         let children = if is_journal(name) { segments::list(&from) } else { names(&from) };
         let children = children.map_err(|it| self.failure(name, it))?;
-        create_private_folder(&to).map_err(failed("create", &to)).map_err(Failure::Fatal)?;
-        self.manifest.folders.insert(name.to_owned());
+        self.builder.add_folder(name);
         if is_journal(name) {
             return self.journal(name, &children);
         }
         let needs_all = is_in_identity(name);
-        for child in children {
-            match self.entry(&format!("{name}/{child}")) {
+        for child in children.iter().map(|child| format!("{name}/{child}")) {
+            match if is_identity(&child) { self.identity(&child) } else { self.entry(&child) } {
                 Err(Failure::Changed) if !needs_all => {}
                 copied => copied?,
             }
@@ -142,7 +145,7 @@ impl Copier<'_> {
             let path = format!("{name}/{pack}");
             self.entry(&path)?;
             // A rewrite may have dropped blocks that are live in the copied segments.
-            if self.manifest.files.get(&path).is_none_or(|copy| copy.bytes < *bytes) {
+            if self.builder.manifest().files.get(&path).is_none_or(|copy| copy.bytes < *bytes) {
                 return Err(Failure::Changed);
             }
         }
@@ -150,27 +153,20 @@ impl Copier<'_> {
     }
 
     fn file(&mut self, name: &str) -> Result<(), Failure> {
-        let mut source = File::open(self.from.join(name)).map_err(|it| self.failure(name, it))?;
-        let copied = create_private(&self.to.join(name)).and_then(|mut target| {
-            super::destination::check_space(self.from, self.to, source.metadata()?.len())?;
-            let entry = match is_journal(split(name).0) {
-                true => Entry::of(&mut segments::freeze(source)?, &mut target)?,
-                false => Entry::of(&mut source, &mut target)?,
-            };
-            target.sync_all().map(|()| entry)
-        });
-        let entry = copied.map_err(failed("copy", Path::new(name))).map_err(Failure::Fatal)?;
-        self.bytes += entry.bytes;
-        self.manifest.files.insert(name.to_owned(), entry);
-        (self.progress)("files copied", self.manifest.files.len() as u64, self.bytes);
-        Ok(())
+        let (mut source, bytes, stamp) = self.open(name).map_err(|it| self.failure(name, it))?;
+        let added = self.builder.add_file(name, bytes, stamp, &mut |to| stream(&mut source, to));
+        added.map_err(Failure::Fatal)?.map_err(|it| self.failure(name, it))
     }
 
-    fn discard(&mut self, name: &str) -> Result<(), Failure> {
-        self.manifest.folders.retain(|path| !Path::new(path).starts_with(name));
-        self.manifest.files.retain(|path, _| !Path::new(path).starts_with(name));
-        let copy = self.to.join(name);
-        remove(&copy).map_err(failed("delete", &copy)).map_err(Failure::Fatal)
+    /// The stamp is taken before the contents, so that a change meanwhile changes the next one.
+    fn open(&self, name: &str) -> io::Result<(Box<dyn Read>, u64, Option<Stamp>)> {
+        let (now, file) = (SystemTime::now(), File::open(self.from.join(name))?);
+        let metadata = file.metadata()?;
+        let (source, end): (Box<dyn Read>, u64) = match is_journal(split(name).0) {
+            true => segments::freeze(file).map(|(source, end)| (Box::new(source) as _, end))?,
+            false => (Box::new(file), metadata.len()),
+        };
+        Ok((source, metadata.len(), stamp(&metadata, end, now)))
     }
 
     fn failure(&self, name: &str, error: io::Error) -> Failure {
@@ -179,9 +175,24 @@ impl Copier<'_> {
         let is_dangling = path.is_symlink() && !path.exists();
         match error.kind() {
             ErrorKind::NotFound if !is_dangling => Failure::Changed,
-            _ => Failure::Fatal(failed("read", &path)(error)),
+            _ => Failure::Unreadable(failed("read", &path)(error)),
         }
     }
+}
+
+/// `None` if the file could change again without a new timestamp. `end` reveals an append to
+/// preallocated space that was in progress, and had already set the timestamp.
+fn stamp(metadata: &Metadata, end: u64, now: SystemTime) -> Option<Stamp> {
+    let (number, changed_ns) = last_change(metadata)?;
+    let tick = if changed_ns.is_multiple_of(1_000_000_000) { COARSE_TICK_MAX } else { TICK_MAX };
+    let is_settled = changed_ns + tick.as_nanos() < now.duration_since(UNIX_EPOCH).ok()?.as_nanos();
+    let modified_ns = metadata.modified().ok()?.duration_since(UNIX_EPOCH).ok()?.as_nanos();
+    let state = format!("{number} {changed_ns} {modified_ns} {} {end}", metadata.len());
+    is_settled.then(|| Stamp::of(state.as_bytes()))
+}
+
+fn is_identity(name: &str) -> bool {
+    IDENTITY_PARENTS.contains(&split(name).0)
 }
 
 fn split(name: &str) -> (&str, &str) {

@@ -1,6 +1,7 @@
 //! Keeps backups from filling the host's disk, for example below an unplugged disk's mount point.
 
-use super::{LOCK, backups_in};
+use super::folder::{Backups, LOCK};
+use super::store::Store;
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::disk_space::FREE_BYTES_LOW;
 use rhizome_home::platform::real_folder;
@@ -21,7 +22,8 @@ pub(super) const MARKER: &str = "backed-up-to-";
 /// Fails if an earlier backup was written to `to`, and no trace of it is there.
 pub fn check_destination(dir: &Path, to: &Path) -> Result<(), ApiError> {
     let to = &real_folder(to);
-    if to.join(LOCK).exists() || backups_in(to).is_ok_and(|backups| !backups.is_empty()) {
+    let has_backups = || Backups::inside(to).is_ok_and(|backups| !backups.names().is_empty());
+    if to.is_file() || to.join(LOCK).exists() || has_backups() {
         return Ok(());
     }
     let was_used = marker(dir, to).exists()

@@ -1,90 +1,135 @@
-//! Restores a backup into an empty folder.
+//! Restores a backup into an empty folder, or through it into a bucket.
 
-use super::manifest::{DATA, Manifest};
-use super::{Progress, Staging, UNFINISHED, failed, find, names};
+use super::folder::{Staging, UNFINISHED};
+use super::manifest::{Manifest, tenant_of};
+use super::store::{self, Store};
+use super::{Backup, Progress, failed, names, restored};
 use crate::platform::create_private;
-use rhizome_api::operations::HostBackup;
 use rhizome_api::{ApiError, Problem};
-use rhizome_home::{Home, platform};
-use rhizome_host::audit;
-use rhizome_node::order::RESTORED_NOTE;
-use rhizome_records::FileRecords;
+use rhizome_bucket::{Credentials, S3Config};
+use rhizome_fleet::Import;
+use rhizome_home::Home;
 use rhizome_store::{create_private_folder, sync_folder};
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
-use tokio::runtime::Handle;
 
 /// A folder with only these entries counts as empty. It may be a mount point.
 const IGNORED: [&str; 3] = ["lost+found", "run", UNFINISHED];
 
-/// Restores the backup at `path`, or the newest one in that folder, as the host folder `dir`.
-/// Call it on a blocking thread of a Tokio runtime.
+/// Restores the backup at `path` as the host folder `dir`. If `path` is a folder of backups or a
+/// bucket, it restores the one with this name, or the newest. Call it outside an async context.
+///
+/// With `bucket`, the host is stored there and `dir` becomes its first node, which needs space for
+/// only one tenant at a time.
 ///
 /// # Errors
 ///
-/// Fails without restoring anything if `dir` is not empty or the backup is damaged.
-pub fn restore(path: &Path, dir: &Path, progress: Progress<'_>) -> Result<HostBackup, ApiError> {
-    let path = find(path)?;
-    let manifest = Manifest::read(&path)?;
+/// Fails without leaving a host if `dir` or the bucket is not empty, or the backup is damaged.
+pub fn restore(
+    path: &Path,
+    name: Option<&str>,
+    dir: &Path,
+    bucket: Option<(S3Config, Credentials)>,
+    progress: Progress<'_>,
+) -> Result<Backup, ApiError> {
+    let (store, name) = store::find(path, name)?;
+    let (manifest, may_resume) = (store.manifest(&name)?, bucket.is_some());
     create_private_folder(dir).map_err(failed("create", dir))?;
-    check_empty(dir)?;
+    check_empty(dir, may_resume)?;
     // Keeps a service manager from starting a new, empty host meanwhile.
-    let _lock = Handle::current().block_on(platform::claim(dir)).map_err(failed("lock", dir))?;
+    let _lock = restored::lock(dir)?;
     let staging = Staging::new(dir)?;
-    unpack(&manifest, &path.join(DATA), &staging.0, progress)?;
-    let backup = manifest.summary(&path);
-    mark_as_restored(&staging.0, &backup)?;
-    check_empty(dir)?;
-    let names = names(&staging.0).map_err(failed("read", &staging.0))?;
-    for name in names.iter().filter(|name| !IGNORED.contains(&name.as_str())) {
-        fs::rename(staging.0.join(name), dir.join(name)).map_err(failed("write to", dir))?;
+    let (to, backup) = (staging.path(), manifest.summary(store.path(&name)));
+    let mut unpacker = Unpacker { store: &*store, name: &name, to, done: (0, 0), progress };
+    let mut parts = parts(&manifest);
+    unpacker.unpack(&manifest, &parts.remove(&None).unwrap_or_default())?;
+    let home = Home::open(to)?;
+    restored::mark_records(&home, "admin.backup.restore", Some(&backup.summary.path))?;
+    let import = bucket.map(|(config, credentials)| Import::begin(dir, &home, config, credentials));
+    let mut import = import.transpose()?;
+    for (id, part) in &parts {
+        unpacker.unpack(&manifest, part)?;
+        import.as_mut().zip(*id).map_or(Ok(()), |(import, id)| import.move_tenant(&home, id))?;
     }
-    sync_folder(dir).map_err(failed("sync", dir))?;
+    link_sponsors(&home)?;
+    restored::mark_identities(&home)?;
+    let install = || check_empty(dir, may_resume).and_then(|()| move_contents(to, dir));
+    import.map_or_else(install, |import| import.finish(&home, &install))?;
     Ok(backup)
 }
 
-fn check_empty(dir: &Path) -> Result<(), ApiError> {
-    if names(dir).map_err(failed("read", dir))?.iter().all(|it| IGNORED.contains(&it.as_str())) {
+/// The paths of one identity, or those of the host itself.
+#[derive(Default)]
+struct Part<'a> {
+    folders: Vec<&'a String>,
+    files: Vec<&'a String>,
+}
+
+/// The parts by the identity's id.
+fn parts(manifest: &Manifest) -> BTreeMap<Option<&str>, Part<'_>> {
+    fn owner(path: &str) -> Option<&str> {
+        tenant_of(&path[..path.match_indices('/').nth(1).map_or(path.len(), |(at, _)| at)])
+    }
+    let mut parts = BTreeMap::<_, Part<'_>>::new();
+    manifest.folders.iter().for_each(|it| parts.entry(owner(it)).or_default().folders.push(it));
+    manifest.files.keys().for_each(|it| parts.entry(owner(it)).or_default().files.push(it));
+    parts
+}
+
+struct Unpacker<'a> {
+    store: &'a dyn Store,
+    name: &'a str,
+    to: &'a Path,
+    /// Files and bytes.
+    done: (u64, u64),
+    progress: Progress<'a>,
+}
+
+impl Unpacker<'_> {
+    fn unpack(&mut self, manifest: &Manifest, part: &Part<'_>) -> Result<(), ApiError> {
+        let folders: Vec<_> = part.folders.iter().map(|name| self.to.join(name)).collect();
+        folders
+            .iter()
+            .try_for_each(|it| create_private_folder(it).map_err(failed("create", it)))?;
+        for name in &part.files {
+            let (path, entry) = (self.to.join(name), &manifest.files[*name]);
+            let mut file = create_private(&path).map_err(failed("create", &path))?;
+            self.store.read(self.name, name, entry, &mut file)?;
+            file.sync_all().map_err(failed("sync", &path))?;
+            self.done = (self.done.0 + 1, self.done.1 + entry.bytes);
+            (self.progress)("files restored", self.done.0, self.done.1);
+        }
+        let parent = folders.first().and_then(|first| first.parent());
+        let mut changed = folders.iter().map(AsRef::as_ref).chain(parent).chain([self.to]);
+        changed.try_for_each(sync_folder).map_err(failed("sync", self.to))
+    }
+}
+
+fn check_empty(dir: &Path, may_resume: bool) -> Result<(), ApiError> {
+    let is_ignored = |name: &String| {
+        IGNORED.contains(&name.as_str()) || may_resume && name.starts_with(Import::PENDING_FILE)
+    };
+    if names(dir).map_err(failed("read", dir))?.iter().all(is_ignored) {
         return Ok(());
     }
     let message = format!("cannot restore into {}: the folder is not empty", dir.display());
     Err(ApiError::new(Problem::EXISTS, message).hint("pass a new folder as --dir"))
 }
 
-fn unpack(
-    manifest: &Manifest,
-    from: &Path,
-    to: &Path,
-    progress: Progress<'_>,
-) -> Result<(), ApiError> {
-    for folder in manifest.folders.iter().map(|name| to.join(name)) {
-        create_private_folder(&folder).map_err(failed("create", &folder))?;
+fn move_contents(from: &Path, to: &Path) -> Result<(), ApiError> {
+    let names = names(from).map_err(failed("read", from))?;
+    for name in names.iter().filter(|name| !IGNORED.contains(&name.as_str())) {
+        fs::rename(from.join(name), to.join(name)).map_err(failed("write to", to))?;
     }
-    let mut bytes = 0;
-    for (done, (name, entry)) in (1..).zip(&manifest.files) {
-        let path = to.join(name);
-        let mut file = create_private(&path).map_err(failed("create", &path))?;
-        entry.check(&from.join(name), &mut file)?;
-        file.sync_all().map_err(failed("sync", &path))?;
-        bytes += entry.bytes;
-        progress("files restored", done, bytes);
-    }
-    manifest.sync_folders(to)
+    sync_folder(to).map_err(failed("sync", to))
 }
 
-fn mark_as_restored(dir: &Path, backup: &HostBackup) -> Result<(), ApiError> {
-    let home = Home::open(dir)?;
-    home.mark_as_host()?;
-    for identity in [home.identities()?, home.removed()?, home.spaces()?].concat() {
-        identity.write_note(RESTORED_NOTE, &[])?;
-        // A tenant copied during its admission would count as new, and reuse positions.
-        if identity.meta().is_ok_and(|meta| !meta.begun) {
-            identity.change_meta(|meta| meta.begun = true)?;
-        }
+/// A bucket records a sponsorship only with the space, and the copies can differ in age.
+fn link_sponsors(home: &Home) -> Result<(), ApiError> {
+    for space in home.identities()? {
+        let sponsor = space.sponsor().filter(|it| it.dir().exists() && !it.has_sponsored(&space));
+        sponsor.map_or(Ok(()), |sponsor| space.set_sponsor(&sponsor))?;
     }
-    let mut entry = audit::entry("local", "admin.backup.restore");
-    entry.details.insert("path".to_owned(), backup.path.clone());
-    entry.finished = true;
-    audit::record(&FileRecords::open(dir), &mut entry);
     Ok(())
 }

@@ -6,7 +6,8 @@ use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
 use std::path::Path;
 
-const CHUNK_BYTES: u64 = 64 << 10;
+/// Every backup reads at least this much of each unchanged file.
+const CHUNK_BYTES: u64 = 4 << 10;
 
 /// The files of a journal at one moment. A single listing can miss a marker that is being renamed.
 ///
@@ -23,12 +24,13 @@ pub(super) fn packs(folder: &Path) -> io::Result<Vec<(String, u64)>> {
     packs.map(|name| folder.join(&name).metadata().map(|file| (name, file.len()))).collect()
 }
 
-/// The content that a segment has now, whatever is appended while it is read.
+/// The content that a segment has now, whatever is appended while it is read, and its length
+/// without trailing zeros.
 ///
 /// Appends overwrite preallocated zeros, so a plain copy could see zeros followed by newer data,
 /// which means corruption. This finds the last non-zero byte first, and pads instead of reading
 /// further. The padding keeps a block intact that ends in zeros.
-pub(super) fn freeze(mut file: File) -> io::Result<impl Read> {
+pub(super) fn freeze(mut file: File) -> io::Result<(impl Read, u64)> {
     let length = file.metadata()?.len();
     let (mut end, mut chunk) = (length, Vec::new());
     while end > 0 {
@@ -43,5 +45,5 @@ pub(super) fn freeze(mut file: File) -> io::Result<impl Read> {
         }
     }
     file.rewind()?;
-    Ok(file.take(end).chain(io::repeat(0).take(length - end)))
+    Ok((file.take(end).chain(io::repeat(0).take(length - end)), end))
 }

@@ -1,5 +1,7 @@
 //! Backups of real stores that change during the copy.
 
+use super::folder::{DATA, MANIFEST};
+use super::manifest::Manifest;
 use super::*;
 use rhizome_block::{Cid, Codec};
 use rhizome_home::Home;
@@ -10,9 +12,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use tempfile::{TempDir, tempdir};
 
+mod incremental;
+
 const JOURNAL: &str = "identities/a/store/segments";
 
 fn silent(_: &str, _: u64, _: u64) {}
+
+fn create(
+    dir: &Path,
+    to: &Path,
+    keep: Option<NonZeroUsize>,
+    progress: Progress<'_>,
+) -> Result<HostBackup, ApiError> {
+    let created = super::create(dir, to, Options { keep, ..Options::default() }, progress);
+    created.map(|created| created.backup.summary)
+}
 
 fn host() -> TempDir {
     let dir = tempdir().unwrap();
@@ -124,7 +138,7 @@ fn backups_under_load_contain_every_acknowledged_block() {
 fn an_append_that_overtakes_the_reader_leaves_no_hole() {
     let file = tempfile::NamedTempFile::new().unwrap();
     fs::write(&file, [1, 0, 0, 0]).unwrap();
-    let (mut frozen, mut read) = (segments::freeze(file.reopen().unwrap()).unwrap(), vec![0; 2]);
+    let (mut frozen, mut read) = (segments::freeze(file.reopen().unwrap()).unwrap().0, vec![0; 2]);
     frozen.read_exact(&mut read).unwrap();
     fs::write(&file, [1, 2, 3, 4, 5]).unwrap();
     frozen.read_to_end(&mut read).unwrap();
@@ -143,18 +157,27 @@ fn retention_spares_the_backups_of_other_hosts() {
 
 #[test]
 fn a_manifest_of_version_1_is_read_and_invalid_ones_are_refused() {
-    let (dir, fixture) = (tempdir().unwrap(), include_str!("../../fixtures/host-backup-v1.json"));
+    let fixture = include_str!("../../fixtures/host-backup-v1.json");
     let read = |text: &str| {
-        fs::write(dir.path().join(manifest::FILE), text).unwrap();
-        Manifest::read(dir.path()).map(|it| it.summary(dir.path())).map_err(|error| error.id)
+        Manifest::parse(text.as_bytes(), MANIFEST)
+            .map(|it| it.summary(String::new()).summary)
+            .map_err(|error| error.id)
     };
     assert_eq!(read(fixture).unwrap().identities, 1);
     for (old, new, problem) in [
-        ("\"version\":1", "\"version\":2", Problem::FORMAT),
+        ("\"version\":1", "\"version\":3", Problem::FORMAT),
         ("\"identities\"", "\"../outside\"", Problem::DAMAGED),
         ("\"identities\"", "\"/outside\"", Problem::DAMAGED),
         ("}}", "", Problem::DAMAGED),
     ] {
         assert_eq!(read(&fixture.replace(old, new)).unwrap_err(), problem.id);
     }
+}
+
+#[test]
+fn a_manifest_of_version_2_is_read_and_written() {
+    let fixture = include_str!("../../fixtures/host-backup-v2.json").trim_end().as_bytes();
+    let manifest = Manifest::parse(fixture, MANIFEST).unwrap();
+    assert_eq!(manifest.to_bytes(), fixture);
+    assert_eq!(manifest.summary(String::new()).unreadable[0].copy_ms, Some(1_772_373_731_000));
 }
