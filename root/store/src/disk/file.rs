@@ -231,6 +231,19 @@ impl FileDisk {
         self.opening(|| self.file_now(name))
     }
 
+    /// A pack stays open only from a write until its sync. A host has thousands of them per tenant,
+    /// and its descriptor limit counts tenants.
+    fn file_to_read(&self, name: &str) -> io::Result<Opened> {
+        if crate::pack_number(name).is_none() {
+            return self.file(name);
+        }
+        if let Some(opened) = self.files().get(name) {
+            return Ok(opened.clone());
+        }
+        let file = Arc::new(self.opening(|| platform::open_file(&self.path(name)))?);
+        Ok(Opened { file, end: None, had_name: false, tail: None })
+    }
+
     fn file_now(&self, name: &str) -> io::Result<Opened> {
         let mut files = self.files();
         if let Some(opened) = files.get(name) {
@@ -296,6 +309,9 @@ impl Disk for FileDisk {
         let started = Instant::now();
         opened.file.sync_data()?;
         metrics::histogram!("rhizome_store_fsync_seconds").record(started.elapsed());
+        if crate::pack_number(name).is_some() {
+            self.forget(name);
+        }
         opened.check_name()?;
         self.advance_tail(name, &opened)
     }
@@ -305,7 +321,7 @@ impl Disk for FileDisk {
     }
 
     fn read_at(&self, name: &str, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
-        let opened = self.file(name)?;
+        let opened = self.file_to_read(name)?;
         let rest = opened.end.map(|end| end.saturating_sub(offset));
         let rest = rest.and_then(|rest| usize::try_from(rest).ok()).unwrap_or(usize::MAX);
         let wanted = buffer.len().min(rest);
@@ -313,7 +329,7 @@ impl Disk for FileDisk {
     }
 
     fn len(&self, name: &str) -> io::Result<u64> {
-        self.file(name)?.len()
+        self.file_to_read(name)?.len()
     }
 
     fn truncate(&self, name: &str, len: u64) -> io::Result<()> {

@@ -183,3 +183,26 @@ fn nothing_is_durable_in_a_file_that_a_backup_took_the_place_of() {
     disk.append("a", b"lost").unwrap();
     assert!(disk.sync("a").unwrap_err().to_string().contains("replaced"));
 }
+
+#[cfg(target_os = "linux")]
+#[test]
+fn packs_hold_no_descriptors_between_operations() {
+    let folder = tempfile::tempdir().unwrap();
+    let (disk, path) = (FileDisk::open(folder.path()).unwrap(), folder.path().canonicalize());
+    let open_files = || {
+        let links = std::fs::read_dir("/proc/self/fd").unwrap().flatten();
+        let targets = links.filter_map(|link| std::fs::read_link(link.path()).ok());
+        targets.filter(|target| target.starts_with(path.as_ref().unwrap())).count()
+    };
+    for name in (0..48).map(crate::pack_name) {
+        disk.create(&name).unwrap();
+        disk.append(&name, b"block").unwrap();
+        assert_eq!(open_files(), 1, "the sync must see the errors of the write");
+        disk.sync(&name).unwrap();
+        assert_eq!(
+            (disk.len(&name).unwrap(), disk.read_at(&name, 1, &mut [0; 9]).unwrap()),
+            (5, 4)
+        );
+        assert_eq!(open_files(), 0);
+    }
+}
