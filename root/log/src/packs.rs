@@ -34,7 +34,8 @@ impl Spot {
 /// Why a pack could not be changed.
 pub type PackError = Box<dyn std::error::Error + Send + Sync>;
 
-/// Writes packs, which [`crate::Blocks`] reads. Each change is durable when its method returns.
+/// Writes packs, which [`crate::Blocks`] reads. Each change is durable when its method returns,
+/// except that a disk may defer an append until the journal's next sync.
 ///
 /// # Errors
 ///

@@ -69,6 +69,11 @@ pub trait Disk: Send + Sync {
         Ok(())
     }
 
+    /// Whether a sync makes all earlier changes durable, also those to other files and to names.
+    fn syncs_in_order(&self) -> bool {
+        false
+    }
+
     /// Fills as much of `buffer` as the file holds from `offset` on; returns how much that was.
     fn read_at(&self, name: &str, offset: u64, buffer: &mut [u8]) -> io::Result<usize>;
 

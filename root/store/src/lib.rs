@@ -50,6 +50,6 @@ pub use index::{
 #[cfg(not(target_family = "wasm"))]
 pub use packs::{PACK_BYTES_MAX, PackUsage, Packs, Reclaim, pack_name, pack_number};
 #[cfg(not(target_family = "wasm"))]
-pub use platform::{LockError, is_short_of_descriptors, sync_folder};
+pub use platform::{LockError, free_bytes, is_short_of_descriptors, sync_folder};
 #[cfg(not(target_family = "wasm"))]
 pub use private::{create_private_folder, write_private};

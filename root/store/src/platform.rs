@@ -56,7 +56,11 @@ pub fn sync_folder(path: &Path) -> io::Result<()> {
 }
 
 /// Bytes that may still be written to the disk of `folder`.
-pub(crate) fn free_bytes(folder: &Path) -> io::Result<u64> {
+///
+/// # Errors
+///
+/// Fails if the free space cannot be measured.
+pub fn free_bytes(folder: &Path) -> io::Result<u64> {
     fs4::available_space(folder)
 }
 

@@ -68,7 +68,8 @@ impl PackWriter for Packs {
         if let Some(block) = blocks.iter().find(|block| block.bytes.len() > BLOCK_BYTES_READ_MAX) {
             return Err(StoreError::TooLarge { cid: block.cid, bytes: block.bytes.len() }.into());
         }
-        let priority = self.priority();
+        // On an ordered disk, the sync of the journal's references covers the blocks.
+        let (priority, syncs) = (self.priority(), !self.disk.syncs_in_order());
         let size = usize::from(blocks.iter().any(|block| block.bytes.len() >= LARGE_BYTES_MIN));
         let (mut packs, mut locations) = (lock(&self.active), Vec::with_capacity(blocks.len()));
         while locations.len() < blocks.len() {
@@ -79,7 +80,8 @@ impl PackWriter for Packs {
             }
             let end = Some(active.bytes).filter(|bytes| *bytes > 0);
             // After a failure the pack stays closed, because its end is uncertain.
-            self.write(&pack_name(active.number), end, &buffer, priority).map_err(refusal)?;
+            self.write(&pack_name(active.number), end, &buffer, priority, syncs)
+                .map_err(refusal)?;
             active.bytes += buffer.len() as u64;
             active.blocks += locations.len() - done;
             packs.by_size[size] = Some(active);
@@ -94,7 +96,7 @@ impl PackWriter for Packs {
         let (name, end) = found.map_or((pack_name(pack), None), |(name, len)| (name, Some(len)));
         let mut buffer = if end.unwrap_or(0) == 0 { car::HEADER.to_vec() } else { Vec::new() };
         car::put_section(&mut buffer, &block.cid, &block.bytes);
-        self.write(&name, end, &buffer, Priority::Freeing).map_err(refusal)?;
+        self.write(&name, end, &buffer, Priority::Freeing, true).map_err(refusal)?;
         self.tables.remove(&name);
         metrics::counter!("rhizome_store_repairs_total").increment(1);
         Ok(())
@@ -121,19 +123,21 @@ impl Packs {
         }
     }
 
-    /// Durably appends to a file that ends at `end`, or to a new file.
+    /// Appends to a file that ends at `end`, or to a new file.
     fn write(
         &self,
         name: &str,
         end: Option<u64>,
         bytes: &[u8],
         priority: Priority,
+        syncs: bool,
     ) -> io::Result<()> {
         if end.is_none() {
             self.disk.create(name)?;
         }
         let written = self.disk.append_with_priority(name, bytes, priority);
-        if let Err(error) = written.and_then(|()| self.disk.sync(name)) {
+        if let Err(error) = written.and_then(|()| if syncs { self.disk.sync(name) } else { Ok(()) })
+        {
             if is_full(&error) {
                 self.refused_bytes.store(bytes.len(), Ordering::Relaxed);
             }
@@ -146,7 +150,7 @@ impl Packs {
             self.refused_bytes.store(0, Ordering::Relaxed);
         }
         metrics::counter!("rhizome_store_append_bytes_total").increment(bytes.len() as u64);
-        if end.is_none() { self.disk.sync_dir() } else { Ok(()) }
+        if syncs && end.is_none() { self.disk.sync_dir() } else { Ok(()) }
     }
 }
 
