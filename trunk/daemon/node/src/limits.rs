@@ -18,6 +18,7 @@ mod memory;
 mod notice;
 
 pub use bandwidth::Bandwidth;
+pub(crate) use connection::HeldBytes;
 pub use connection::{Metered, admit_message, backlog};
 pub use notice::warnings;
 pub use rhizome_net::{Meter, Pacer, Usage};

@@ -25,6 +25,7 @@
 //! - `last_seen`: when devices were last heard, and why one was not reached
 
 pub mod addresses;
+mod block_groups;
 pub mod connection;
 pub mod connections;
 pub mod conversation;

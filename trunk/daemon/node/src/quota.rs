@@ -155,6 +155,11 @@ impl Quota {
         self.is_full() || self.used.load(Ordering::Relaxed) > self.bytes / 2
     }
 
+    /// Whether `bytes` more fit without measuring the store, which misses unwritten messages.
+    pub(crate) fn surely_fits(&self, bytes: u64) -> bool {
+        !self.is_full() && self.used.load(Ordering::Relaxed).saturating_add(bytes) <= self.ample()
+    }
+
     /// Measures the store again if it was compacted, or a declined set may have been released.
     /// Returns whether the quota had been full.
     pub(crate) fn recount(&self, generation: u64) -> bool {

@@ -134,6 +134,33 @@ impl Drop for Metered {
     }
 }
 
+/// Counts received bytes that are held back from the actor towards `tenant_memory`.
+pub(crate) struct HeldBytes {
+    meter: Option<Arc<ConnectionMeter>>,
+    bytes: usize,
+}
+
+impl HeldBytes {
+    pub(crate) fn new(node: &Node, connection: u64) -> Self {
+        Self { meter: Sessions::find(node, connection), bytes: 0 }
+    }
+
+    pub(crate) const fn get(&self) -> usize {
+        self.bytes
+    }
+
+    pub(crate) fn set(&mut self, bytes: usize) {
+        self.meter.iter().for_each(|meter| meter.resize_buffer(self.bytes, bytes));
+        self.bytes = bytes;
+    }
+}
+
+impl Drop for HeldBytes {
+    fn drop(&mut self) {
+        self.set(0);
+    }
+}
+
 /// The counter of a session's unsent bytes, if the identity is a tenant.
 #[must_use]
 pub fn backlog(node: &Node, identity: &Identity, connection: u64) -> Option<Backlog> {

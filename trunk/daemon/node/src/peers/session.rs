@@ -26,6 +26,7 @@ use rhizome_home::clock::Moment;
 use rhizome_identity::DeviceId;
 use rhizome_net::{FrameReceiver, FrameSender, Link, LinkError};
 use rhizome_replica::{CloseReason, Feature, Message, Replica};
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{Semaphore, mpsc};
@@ -423,19 +424,34 @@ pub(super) async fn hear_frame(
     verifier: &mut RunVerifier,
     frame: &[u8],
 ) -> bool {
+    match screen_frame(node, identity, (device, connection), frame).await {
+        Continue(Some(message)) => {
+            verifier.deliver(identity, (device, connection), message).await.is_ok()
+        }
+        screened => screened.is_continue(),
+    }
+}
+
+/// Decodes a frame and applies the limits and the quota. Returns the message if the replica is to
+/// get it, and `Break` if the session has ended.
+pub(super) async fn screen_frame(
+    node: &Node,
+    identity: &Arc<Identity>,
+    (device, connection): (DeviceId, u64),
+    frame: &[u8],
+) -> ControlFlow<(), Option<Message>> {
     match Message::from_bytes(frame) {
         Ok(message) => {
             let sized = (&message, frame.len());
             if !limits::admit_message(node, identity, connection, sized).await {
-                return false;
+                return Break(());
             }
-            !takes(node, identity, device, sized).await
-                || verifier.deliver(identity, (device, connection), message).await.is_ok()
+            Continue(takes(node, identity, device, sized).await.then_some(message))
         }
         Err(error) => {
             tracing::warn!(peer = %device.short(), %error, "malformed message");
             close(identity, &device, connection, CloseReason::Misbehaved);
-            false
+            Break(())
         }
     }
 }

@@ -10,9 +10,9 @@ use crate::Node;
 use crate::identity::Identity;
 use crate::identity::actor::Backlog;
 use crate::limits::Bandwidth;
-use crate::peers::BLOCKS_STREAM;
 use crate::peers::run_verifier::RunVerifier;
 use crate::peers::session::{OUTBOX_MAX, hear_frame};
+use crate::peers::{BLOCKS_STREAM, block_groups};
 use rhizome_channel::REACH_STREAM;
 use rhizome_identity::DeviceId;
 use rhizome_net::{FrameReceiver, FrameSender, Link};
@@ -115,6 +115,9 @@ pub(super) async fn read(
 ) {
     if let Some(download) = Bandwidth::download(&node).filter(|_| kind == BLOCKS_STREAM) {
         receiver.set_meter(download);
+    }
+    if kind == BLOCKS_STREAM && identity.hosted && node.storage().is_some() {
+        return block_groups::read(&node, &identity, (device, connection), receiver).await;
     }
     let mut verifier = RunVerifier::default();
     while let Ok(Some(frame)) = identity.inflow.receive(&mut receiver).await {
