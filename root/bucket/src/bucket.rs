@@ -1,21 +1,24 @@
 //! Blocking access to encrypted objects.
 
-use crate::envelope::{OVERHEAD_BYTES, corrupt, decrypt, encrypt};
+use crate::envelope::{
+    CHUNK_BYTES, OVERHEAD_BYTES, STORED_CHUNK_BYTES, chunk_key, corrupt, decrypt, encrypt,
+};
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
-use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, UpdateVersion};
+use object_store::{Error, GetOptions, ObjectStore, PutMode, UpdateVersion};
 use rhizome_records::{Record, Version};
 use std::io;
+use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, mpsc};
 use std::time::{Duration, Instant};
 use tokio::runtime::{Builder, Handle, Runtime, RuntimeFlavor, worker_index};
 use tokio::time::timeout;
 
-/// Per MiB. A write that hangs is repeated on another connection.
-const WRITE_TIMEOUT: Duration = Duration::from_secs(15);
+/// Per MiB. A request that hangs is repeated on another connection.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(15);
 
 const PARALLEL_READS: usize = 16;
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
@@ -61,7 +64,7 @@ impl Bucket {
         Self { store, secret, retry_for: Duration::ZERO, is_stopping: Arc::default() }
     }
 
-    /// A handle whose writes wait out an outage of up to `retry_for`.
+    /// A handle whose writes and reads of block packs wait out an outage of up to `retry_for`.
     pub(crate) fn retrying(&self, retry_for: Duration) -> Self {
         Self { retry_for, ..self.clone() }
     }
@@ -84,20 +87,74 @@ impl Bucket {
         keys: &[String],
         visit: &mut dyn FnMut(usize, io::Result<Vec<u8>>) -> io::Result<()>,
     ) -> io::Result<()> {
+        self.fetch_each(keys, &mut |at, stored| {
+            visit(at, stored.and_then(|stored| self.decrypt(&keys[at], &stored)))
+        })
+    }
+
+    /// Like [`Self::get_each`], without decrypting.
+    pub(crate) fn fetch_each(
+        &self,
+        keys: &[String],
+        visit: &mut dyn FnMut(usize, io::Result<Bytes>) -> io::Result<()>,
+    ) -> io::Result<()> {
         for (batch, keys) in keys.chunks(PARALLEL_READS).enumerate() {
             let reads = keys.iter().map(|key| fetch(Arc::clone(&self.store), key.as_str().into()));
             for (at, (found, key)) in wait(try_join_all(reads))?.into_iter().zip(keys).enumerate() {
                 let found = found.ok_or_else(|| corrupt(format!("{key} is missing")));
-                let plain = found.and_then(|(stored, _)| decrypt(&self.secret, key, &stored));
-                visit(batch * PARALLEL_READS + at, plain)?;
+                visit(batch * PARALLEL_READS + at, found.map(|(stored, _)| stored))?;
             }
         }
         Ok(())
     }
 
+    /// Reads stored bytes, about `size` of them: a whole object, or the part within `range`. `None`
+    /// only if the server says that the object does not exist.
+    pub(crate) fn read_stored(
+        &self,
+        key: &str,
+        range: Option<Range<u64>>,
+        size: usize,
+    ) -> io::Result<Option<Bytes>> {
+        let (store, path) = (Arc::clone(&self.store), Path::from(key));
+        let read = move || fetch_range(Arc::clone(&store), path.clone(), range.clone());
+        Ok(self.with_retries(size, read)?.map(|(stored, _)| stored))
+    }
+
+    pub(crate) fn encrypt(&self, key: &str, plain: &[u8]) -> Vec<u8> {
+        encrypt(&self.secret, key, plain)
+    }
+
+    pub(crate) fn decrypt(&self, key: &str, stored: &[u8]) -> io::Result<Vec<u8>> {
+        decrypt(&self.secret, key, stored)
+    }
+
+    pub(crate) fn decrypt_chunks(&self, key: &str, stored: &[u8]) -> io::Result<Vec<u8>> {
+        let mut plain = Vec::with_capacity(stored.len());
+        for (index, chunk) in stored.chunks(STORED_CHUNK_BYTES).enumerate() {
+            plain.extend_from_slice(&self.decrypt(&chunk_key(key, index), chunk)?);
+        }
+        Ok(plain)
+    }
+
+    /// Writes a chunked object, and returns its stored bytes.
+    pub(crate) fn put_chunks(&self, key: &str, plain: &[u8]) -> io::Result<Bytes> {
+        let overhead = plain.len().div_ceil(CHUNK_BYTES) * OVERHEAD_BYTES;
+        let mut stored = Vec::with_capacity(plain.len() + overhead);
+        for (index, chunk) in plain.chunks(CHUNK_BYTES).enumerate() {
+            stored.extend_from_slice(&self.encrypt(&chunk_key(key, index), chunk));
+        }
+        let stored = Bytes::from(stored);
+        self.put_stored(key, stored.clone()).map(|()| stored)
+    }
+
     /// Writes an object unconditionally.
     pub fn put(&self, key: &str, bytes: &[u8]) -> io::Result<()> {
-        let written = self.write(key, bytes, PutMode::Overwrite)?;
+        self.put_stored(key, self.encrypt(key, bytes).into())
+    }
+
+    fn put_stored(&self, key: &str, stored: Bytes) -> io::Result<()> {
+        let written = self.write(key, stored, PutMode::Overwrite)?;
         written.map(drop).ok_or_else(|| io::Error::other(format!("conflicting write to {key}")))
     }
 
@@ -110,7 +167,8 @@ impl Bucket {
         bytes: &[u8],
     ) -> io::Result<Option<Version>> {
         let update = |tag: &Version| UpdateVersion { e_tag: Some(tag.0.clone()), version: None };
-        self.write(key, bytes, expected.map(update).map_or(PutMode::Create, PutMode::Update))
+        let mode = expected.map(update).map_or(PutMode::Create, PutMode::Update);
+        self.write(key, self.encrypt(key, bytes).into(), mode)
     }
 
     /// Lists a folder recursively, in ascending order.
@@ -147,19 +205,32 @@ impl Bucket {
         })
     }
 
-    fn write(&self, key: &str, bytes: &[u8], mode: PutMode) -> io::Result<Option<Version>> {
-        let stored = Bytes::from(encrypt(&self.secret, key, bytes));
-        let limit = WRITE_TIMEOUT * (1 + (stored.len() >> 20) as u32);
-        let (bucket, path, since) = (self.clone(), Path::from(key), Instant::now());
+    fn write(&self, key: &str, stored: Bytes, mode: PutMode) -> io::Result<Option<Version>> {
+        let (bucket, path) = (self.clone(), Path::from(key));
+        self.with_retries(stored.len(), move || {
+            let (bucket, path, stored) = (bucket.clone(), path.clone(), stored.clone());
+            let mode = mode.clone();
+            async move { bucket.write_once(&path, &stored, mode).await }
+        })
+    }
+
+    /// Repeats a request that transfers `size` bytes, until it succeeds or `retry_for` has passed.
+    fn with_retries<T: Send + 'static, F: Future<Output = io::Result<T>> + Send>(
+        &self,
+        size: usize,
+        request: impl Fn() -> F + Send + 'static,
+    ) -> io::Result<T> {
+        let limit = ATTEMPT_TIMEOUT * (1 + (size >> 20) as u32);
+        let (bucket, since) = (self.clone(), Instant::now());
         wait(async move {
             loop {
                 // Decided first, so that a process that was paused tries once more.
                 let is_last = since.elapsed() >= bucket.retry_for;
-                let attempt = timeout(limit, bucket.write_once(&path, &stored, mode.clone()));
-                let written = attempt.await.unwrap_or_else(|elapsed| Err(elapsed.into()));
+                let attempt = timeout(limit, request());
+                let outcome = attempt.await.unwrap_or_else(|elapsed| Err(elapsed.into()));
                 let is_stopping = bucket.is_stopping.load(Ordering::Relaxed);
-                if written.is_ok() || is_stopping || is_last {
-                    return written;
+                if outcome.is_ok() || is_stopping || is_last {
+                    return outcome;
                 }
                 tokio::time::sleep(RETRY_PAUSE).await;
             }
@@ -213,8 +284,17 @@ pub fn is_absent(error: &Error) -> bool {
 }
 
 async fn fetch(store: Arc<dyn ObjectStore>, path: Path) -> io::Result<Option<(Bytes, Version)>> {
+    fetch_range(store, path, None).await
+}
+
+async fn fetch_range(
+    store: Arc<dyn ObjectStore>,
+    path: Path,
+    range: Option<Range<u64>>,
+) -> io::Result<Option<(Bytes, Version)>> {
     count("get");
-    let found = match store.get(&path).await {
+    let options = GetOptions { range: range.map(Into::into), ..GetOptions::default() };
+    let found = match store.get_opts(&path, options).await {
         Err(error) if is_absent(&error) => return Ok(None),
         found => found.map_err(concise)?,
     };

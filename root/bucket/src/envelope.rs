@@ -15,6 +15,15 @@ const HEADER_BYTES: usize = 1 + SALT_BYTES;
 /// The stored size of an empty object.
 pub(crate) const OVERHEAD_BYTES: usize = HEADER_BYTES + 16;
 
+/// A chunked object is encrypted in parts of this size, so that each can be read alone.
+pub(crate) const CHUNK_BYTES: usize = 1 << 20;
+pub(crate) const STORED_CHUNK_BYTES: usize = CHUNK_BYTES + OVERHEAD_BYTES;
+
+/// The associated data of a chunk, which binds it to its position in its object.
+pub(crate) fn chunk_key(key: &str, index: usize) -> String {
+    format!("{key}#{index}")
+}
+
 pub(crate) fn encrypt(secret: &[u8; 32], key: &str, plain: &[u8]) -> Vec<u8> {
     let mut stored = Vec::with_capacity(plain.len() + OVERHEAD_BYTES);
     stored.push(VERSION);

@@ -1,24 +1,29 @@
 //! S3-compatible storage: the client, encrypted records and a fenced disk.
 //!
 //! A [`Bucket`] stores encrypted objects. A [`Volume`] is a set of files in it with a single
-//! writer, and an [`ObjectDisk`] serves a volume through a local cache. The layout is specified in
-//! `docs/format/bucket.md`. Which node should own a volume is decided by `trunk/hosting/fleet`.
+//! writer, and an [`ObjectDisk`] serves a volume from a local copy of its journal and a
+//! [`PackCache`]. The layout is specified in `docs/format/bucket.md`. Which node should own a
+//! volume is decided by `trunk/hosting/fleet`.
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns requests, threads and timers")]
 
 mod bucket;
+mod chunks;
 mod disk;
 mod envelope;
 pub mod fencing;
 mod manifest;
+mod pack_cache;
 mod probe;
 mod records;
+mod remote_packs;
 mod s3;
 mod volume;
 
 pub use bucket::{Bucket, Listed, is_absent};
-pub use disk::{CacheStamp, ObjectDisk};
+pub use disk::{CacheStamp, LocalCache, ObjectDisk};
 pub use envelope::{decode, encode};
 pub use object_store;
+pub use pack_cache::PackCache;
 pub use records::BucketRecords;
 pub use s3::{Credentials, S3Config, S3ConfigError};
 pub use volume::{Damage, Ownership, Volume, VolumeFile, VolumeState};

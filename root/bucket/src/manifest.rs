@@ -4,6 +4,19 @@ use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use std::collections::BTreeMap;
 
+/// Block packs with consecutive numbers share a table, which then describes up to 4 GiB.
+const PACKS_PER_TABLE: u32 = 256;
+
+/// The table that lists a file, if it is a block pack or the draft of one.
+pub(crate) fn table_of(file: &str) -> Option<String> {
+    let number = rhizome_store::pack_number(file.strip_suffix(".new").unwrap_or(file))?;
+    Some((number / PACKS_PER_TABLE).to_string())
+}
+
+pub(crate) fn is_block_pack(file: &str) -> bool {
+    table_of(file).is_some()
+}
+
 /// A consecutive range of a file.
 #[derive(Clone, Debug, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -11,20 +24,22 @@ pub(crate) enum Extent {
     Inline(ByteBuf),
     /// The first bytes of a pack: its name, and their number.
     Pack(String, u64),
+    /// The same for a pack that is encrypted in chunks.
+    Chunks(String, u64),
 }
 
 impl Extent {
     pub(crate) fn len(&self) -> u64 {
         match self {
             Self::Inline(bytes) => bytes.len() as u64,
-            Self::Pack(_, len) => *len,
+            Self::Pack(_, len) | Self::Chunks(_, len) => *len,
         }
     }
 
     pub(crate) const fn pack(&self) -> Option<&String> {
         match self {
             Self::Inline(_) => None,
-            Self::Pack(name, _) => Some(name),
+            Self::Pack(name, _) | Self::Chunks(name, _) => Some(name),
         }
     }
 }
@@ -38,6 +53,18 @@ pub(crate) enum Operation {
     Truncate(String, u64),
     Remove(String),
     Rename(String, String),
+}
+
+impl Operation {
+    /// The files that it changes.
+    pub(crate) fn files(&self) -> impl Iterator<Item = &String> {
+        let (file, other) = match self {
+            Self::Create(file) | Self::Remove(file) => (file, None),
+            Self::Append(file, _) | Self::Truncate(file, _) => (file, None),
+            Self::Rename(from, to) => (from, Some(to)),
+        };
+        std::iter::once(file).chain(other)
+    }
 }
 
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
@@ -71,6 +98,19 @@ impl Manifest {
     pub(crate) fn packs(&self) -> impl Iterator<Item = &String> {
         self.0.values().flatten().filter_map(Extent::pack)
     }
+
+    pub(crate) fn len(&self, file: &str) -> Option<u64> {
+        Some(self.0.get(file)?.iter().map(Extent::len).sum())
+    }
+
+    /// The size of all files.
+    pub(crate) fn bytes(&self) -> u64 {
+        self.0.values().flatten().map(Extent::len).sum()
+    }
+
+    pub(crate) fn take_block_packs(&mut self) -> Self {
+        Self(self.0.extract_if(.., |file, _| is_block_pack(file)).collect())
+    }
 }
 
 fn truncate(extents: &mut Vec<Extent>, mut remaining: u64) {
@@ -79,7 +119,7 @@ fn truncate(extents: &mut Vec<Extent>, mut remaining: u64) {
         remaining -= kept;
         match extent {
             Extent::Inline(bytes) => bytes.truncate(kept as usize),
-            Extent::Pack(_, len) => *len = kept,
+            Extent::Pack(_, len) | Extent::Chunks(_, len) => *len = kept,
         }
         kept > 0
     });

@@ -1,5 +1,8 @@
 //! Volumes on an in-memory object store. `trunk/hosting/fleet/test` runs them on MinIO.
 
+mod counting;
+mod on_demand;
+
 use crate::*;
 use futures_util::FutureExt;
 use object_store::ObjectStoreExt;
@@ -27,8 +30,15 @@ fn claim(bucket: &Bucket) -> Arc<Volume> {
     (0..100).find_map(|_| Ownership::read(bucket, "v").unwrap().claim("node").unwrap()).unwrap()
 }
 
+/// Keeps chunks of block packs only in memory.
+fn local(journal: Arc<dyn Disk>) -> LocalCache {
+    let dir = std::env::temp_dir();
+    let (packs, pack_folder) = (Arc::new(PackCache::open(&dir, 0, &[])), dir.join(unique_name()));
+    LocalCache { journal, packs, pack_folder, on_resize: Box::new(drop) }
+}
+
 fn take_over(bucket: &Bucket) -> Arc<ObjectDisk> {
-    Arc::new(ObjectDisk::open(claim(bucket), Arc::new(MemoryDisk::default()), None).unwrap())
+    Arc::new(ObjectDisk::open(claim(bucket), local(Arc::new(MemoryDisk::default())), None).unwrap())
 }
 
 fn write(disk: &dyn Disk, bytes: &[u8]) -> std::io::Result<()> {
@@ -86,20 +96,31 @@ fn a_new_owner_sees_exactly_the_synced_state_after_random_operations() {
         let mut disk = take_over(&bucket);
         for step in 0..150 {
             let dice = *blake3::hash(&[seed, step]).as_bytes();
-            let [name, other] = [1, 2].map(|at| format!("file{}", dice[at] % 3));
+            let files = ["file0", "file1", "00000001.pack", "00000001.pack.new", "00000300.pack"];
+            let [name, other] = [1, 2].map(|at| files[usize::from(dice[at]) % 5].to_owned());
+            let may_rename = name != other && (name.starts_with('f') || other.starts_with('0'));
             match (dice[0] % 16, disk.len(&name)) {
                 (_, Err(_)) => disk.create(&name).unwrap(),
                 (0, _) => {
                     disk.remove(&name).unwrap();
                     synced = contents(&*disk);
                 }
-                (1, _) if name != other => disk.rename(&name, &other).unwrap(),
+                (1, _) if may_rename => {
+                    disk.rename(&name, &other).unwrap();
+                    // Adopting a segment commits at once.
+                    if name.starts_with('f') && other.starts_with('0') {
+                        synced = contents(&*disk);
+                    }
+                }
                 (2, Ok(len)) => disk.truncate(&name, len * u64::from(dice[3]) / 255).unwrap(),
                 (3, _) => disk.append(&name, &dice.repeat(9_000)).unwrap(),
                 (4, _) => disk.volume().pack().unwrap(),
                 (5, _) => {
                     disk = take_over(&bucket);
                     assert!(contents(&*disk) == synced, "seed {seed}, step {step}");
+                    let copy = MemoryDisk::default();
+                    Volume::export(&bucket, "v", &copy).unwrap();
+                    assert!(contents(&copy) == synced, "export of seed {seed}, step {step}");
                 }
                 (6..10, _) => {
                     disk.sync(&name).unwrap();
@@ -134,7 +155,10 @@ fn rewriting_a_pack_frees_its_objects_and_survives_a_takeover() {
         let (bucket, mut usage) = (bucket(), PackUsage::default());
         let disk = take_over(&bucket);
         let (store, _) = open(Arc::clone(&disk) as Arc<dyn Disk>).unwrap();
-        let [.., live] = blocks.each_ref().map(|block| store.packs().append(&[block]).unwrap()[0]);
+        let [.., live] = blocks.each_ref().map(|block| {
+            let location = store.packs().append(&[block]).unwrap()[0];
+            disk.sync_dir().map(|()| location).unwrap()
+        });
         usage.add(live);
         let freed = store.packs().reclaim(&usage, Reclaim::Sparse, &mut |_, _| {
             if is_interrupted {
@@ -145,7 +169,7 @@ fn rewriting_a_pack_frees_its_objects_and_survives_a_takeover() {
         assert_eq!(freed.is_err(), is_interrupted);
         if !is_interrupted {
             disk.volume().pack().unwrap();
-            assert_eq!(bucket.list("v/packs").unwrap().len(), 1);
+            assert_eq!(bucket.list("v/packs").unwrap().len(), 2, "the pack and its table");
         }
         let (successor, _) = open(take_over(&bucket)).unwrap();
         assert!(successor.read(live, Some(&blocks[2].cid)).unwrap() == blocks[2].bytes);
@@ -196,7 +220,7 @@ fn removed_and_uncommitted_data_leaves_the_bucket() {
 #[test]
 fn a_cache_is_reused_only_while_current_and_never_truncates_the_volume() {
     let (bucket, cache) = (bucket(), Arc::new(MemoryDisk::default()) as Arc<dyn Disk>);
-    let open = |stamp| ObjectDisk::open(claim(&bucket), Arc::clone(&cache), stamp).unwrap();
+    let open = |stamp| ObjectDisk::open(claim(&bucket), local(Arc::clone(&cache)), stamp).unwrap();
     let disk = open(None);
     write(&disk, b"1").unwrap();
     let stamp = disk.close().ok();
@@ -216,7 +240,7 @@ fn a_missing_log_entry_is_an_error_instead_of_a_shorter_history() {
     let disk = take_over(&bucket);
     (0..3).for_each(|_| write(&*disk, b"x").unwrap());
     bucket.delete(vec![format!("v/log/{:020}", 2)]).unwrap();
-    let opened = ObjectDisk::open(claim(&bucket), Arc::new(MemoryDisk::default()), None);
+    let opened = ObjectDisk::open(claim(&bucket), local(Arc::new(MemoryDisk::default())), None);
     assert!(opened.err().unwrap().to_string().ends_with("02 is missing"));
     assert!(Volume::export(&bucket, "v", &MemoryDisk::default()).is_err());
     assert_eq!(Volume::inspect(&bucket, "v").unwrap(), Some(Damage::LostEntry(2)));
@@ -254,15 +278,22 @@ fn an_export_has_every_earlier_commit_while_the_owner_writes_and_packs() {
     }
 }
 
+/// The table has the first block pack, and the log adds the second.
 fn sample_volume() -> BTreeMap<String, ByteBuf> {
     let store = Arc::default();
     let bucket = bucket_in(&store);
     let disk = take_over(&bucket);
+    let add_pack = |number| {
+        disk.create(&rhizome_store::pack_name(number)).unwrap();
+        disk.append(&rhizome_store::pack_name(number), b"blocks").unwrap();
+    };
+    add_pack(1);
     write(&*disk, b"packed, cut").unwrap();
     disk.volume().pack().unwrap();
     disk.truncate("a", 8).unwrap();
     disk.append("a", b"logged").unwrap();
     disk.rename("a", "b").unwrap();
+    add_pack(2);
     write(&*disk, b"new").unwrap();
     let read = |object: Listed| {
         let key = format!("v/{}", object.name);
@@ -272,9 +303,8 @@ fn sample_volume() -> BTreeMap<String, ByteBuf> {
     bucket.list("v").unwrap().into_iter().map(read).collect()
 }
 
-#[test]
-fn version_1_is_read() {
-    let stored = rhizome_fixture::read("volume-v1.cbor", || encode(&sample_volume()));
+fn read_fixture(name: &str) -> BTreeMap<String, Vec<u8>> {
+    let stored = rhizome_fixture::read(name, || encode(&sample_volume()));
     let store = Arc::new(InMemory::new());
     let objects: BTreeMap<String, ByteBuf> = decode(&stored).unwrap();
     for (key, bytes) in objects {
@@ -282,4 +312,27 @@ fn version_1_is_read() {
     }
     let files = contents(&*take_over(&bucket_in(&store)));
     assert_eq!((&*files["a"], &*files["b"]), (&b"new"[..], &b"packed, logged"[..]));
+    files
+}
+
+#[test]
+fn version_1_is_read() {
+    assert_eq!(read_fixture("volume-v1.cbor").len(), 2);
+}
+
+#[test]
+fn version_2_is_read() {
+    let files = read_fixture("volume-v2.cbor");
+    assert_eq!([&files["00000001.pack"], &files["00000002.pack"]], [b"blocks"; 2]);
+}
+
+#[test]
+fn a_head_is_refused_by_readers_of_other_versions() {
+    let bucket = bucket();
+    let head = bucket.get("v/head").unwrap().unwrap().bytes;
+    let fields: BTreeMap<String, serde::de::IgnoredAny> = decode(&head).unwrap();
+    assert!(!fields.contains_key("files"), "version 1 requires this field");
+    bucket.put("v/head", &encode(&BTreeMap::from([("version", 3)]))).unwrap();
+    let error = Ownership::read(&bucket, "v").err().unwrap();
+    assert!(error.to_string().ends_with("unsupported version 3"));
 }

@@ -1,5 +1,6 @@
 //! A set of files in a bucket with a single writer: a head, a log of changes, and packs.
 
+mod head;
 mod packing;
 mod repair;
 mod state;
@@ -10,31 +11,29 @@ pub use state::{VolumeFile, VolumeState};
 
 use crate::envelope::corrupt;
 use crate::fencing::Writer;
-use crate::manifest::{Extent, Manifest, Operation};
+use crate::manifest::{Extent, Operation, table_of};
 use crate::{Bucket, decode, encode, lock, unique_name};
+use head::Head;
 use packing::Backlog;
 use rhizome_records::Version;
-use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-/// How long a commit waits for an unreachable bucket. Giving up invalidates the cache.
+/// How long a request waits for an unreachable bucket. A commit that gives up ends the claim.
 const OUTAGE_MAX: Duration = Duration::from_secs(60);
 
 /// A claim gives up if another writer takes this many numbers ahead of it.
 const FENCE_ATTEMPTS_MAX: usize = 64;
 
-#[derive(Default, Deserialize, Serialize)]
-struct Head {
-    owner: Option<String>,
-    /// Unique for each claim.
-    claim: String,
-    /// The first log entry that `files` does not include.
-    base: u64,
-    files: Manifest,
+/// Which tables of block packs a replay loads.
+#[derive(Clone, Copy)]
+enum Tables {
+    All,
+    /// Those whose files the entries change.
+    Changed,
 }
 
 /// Identifies a volume's contents: a claim, and the number of its next entry.
@@ -58,7 +57,7 @@ impl Ownership {
         let key = head_key(folder);
         let found = bucket.get(&key)?.ok_or_else(|| corrupt(format!("{key} is missing")))?;
         let (bucket, folder) = (bucket.clone(), folder.to_owned());
-        Ok(Self { bucket, folder, head: decode(&found.bytes)?, version: found.version })
+        Ok(Self { bucket, folder, head: Head::decode(&found.bytes)?, version: found.version })
     }
 
     /// The node that claimed the volume last.
@@ -95,6 +94,7 @@ impl Ownership {
             writer = writer.after(written.is_some());
         }
         let Writer::Owning(next) = writer else { return Ok(None) };
+        let backlog = Mutex::new(Backlog::of(&head, next));
         Ok(Some(Arc::new(Volume {
             bucket: bucket.retrying(OUTAGE_MAX),
             folder,
@@ -103,30 +103,44 @@ impl Ownership {
             fence: next - 1,
             writer: Mutex::new(writer),
             is_stopped: AtomicBool::new(false),
-            backlog: Mutex::new(Backlog::of(next - head.base)),
+            backlog,
+            has_swept: AtomicBool::new(false),
+            refused_bytes: AtomicU64::new(0),
             packing: Mutex::default(),
         })))
     }
 
-    /// Applies the entries below `end` to this copy of the head. Returns every pack that the head
-    /// or an entry referred to.
+    /// Gives this copy of the head all files, as they are after the entries below `end`.
     fn replay(&mut self, end: u64) -> io::Result<Vec<String>> {
-        let head = &mut self.head;
-        let mut packs: Vec<String> = head.files.packs().cloned().collect();
-        let keys: Vec<_> = (head.base..end).map(|number| log_key(&self.folder, number)).collect();
-        self.bucket.get_each(&keys, &mut |at, entry| {
+        self.replay_with(end, Tables::All)
+    }
+
+    /// Applies the entries below `end` to this copy of the head. Returns the loaded tables, and
+    /// every pack that they, the head or an entry referred to.
+    fn replay_with(&mut self, end: u64, tables: Tables) -> io::Result<Vec<String>> {
+        let numbers = self.head.base..end;
+        let keys: Vec<_> = numbers.map(|number| log_key(&self.folder, number)).collect();
+        let mut entries: Vec<Vec<Operation>> = Vec::new();
+        self.bucket.get_each(&keys, &mut |_, entry| {
             let entry = entry?;
-            let operations = if entry.is_empty() { Vec::new() } else { decode(&entry)? };
+            entries.push(if entry.is_empty() { Vec::new() } else { decode(&entry)? });
+            Ok(())
+        })?;
+        let files = entries.iter().flatten().flat_map(Operation::files);
+        let changed: BTreeSet<String> = files.filter_map(|file| table_of(file)).collect();
+        let is_wanted = |table: &String| matches!(tables, Tables::All) || changed.contains(table);
+        let mut packs = self.head.load_tables(&self.bucket, &self.folder, &is_wanted)?;
+        packs.extend(self.head.files.packs().cloned());
+        for (key, operations) in keys.iter().zip(entries) {
             for operation in operations {
                 if let Operation::Append(_, extent) = &operation {
                     packs.extend(extent.pack().cloned());
                 }
-                let applied = head.files.apply(operation);
-                applied.ok_or_else(|| corrupt(format!("{} changes a missing file", keys[at])))?;
+                let applied = self.head.files.apply(operation);
+                applied.ok_or_else(|| corrupt(format!("{key} changes a missing file")))?;
             }
-            Ok(())
-        })?;
-        head.base = end;
+        }
+        self.head.base = end;
         Ok(packs)
     }
 }
@@ -143,6 +157,10 @@ pub struct Volume {
     writer: Mutex<Writer>,
     is_stopped: AtomicBool,
     backlog: Mutex<Backlog>,
+    /// Whether the objects that earlier claims left behind were deleted.
+    has_swept: AtomicBool,
+    /// The size of the journal, if its last download did not succeed.
+    refused_bytes: AtomicU64,
     /// Held while objects are deleted or downloaded.
     packing: Mutex<()>,
 }
@@ -154,8 +172,7 @@ impl Volume {
     ///
     /// Fails if the bucket is unavailable.
     pub fn create(bucket: &Bucket, folder: &str, owner: Option<&str>) -> io::Result<()> {
-        let head = Head { owner: owner.map(str::to_owned), ..Head::default() };
-        bucket.put_if(&head_key(folder), None, &encode(&head)).map(drop)
+        bucket.put_if(&head_key(folder), None, &encode(&Head::owned_by(owner))).map(drop)
     }
 
     /// Whether this claim has ended. Only a new claim can write then.
@@ -197,18 +214,36 @@ impl Volume {
 
     /// Uploads a pack, which counts once an entry or the head refers to it.
     pub(crate) fn upload(&self, bytes: &[u8]) -> io::Result<Extent> {
-        let name = format!("{}-{}", self.fence, unique_name());
-        self.bucket.put(&self.pack_key(&name), bytes)?;
-        Ok(Extent::Pack(name, bytes.len() as u64))
+        self.put_pack(bytes).map(|name| Extent::Pack(name, bytes.len() as u64))
+    }
+
+    fn put_pack(&self, bytes: &[u8]) -> io::Result<String> {
+        let name = self.new_pack_name();
+        self.bucket.put(&self.pack_key(&name), bytes).map(|()| name)
+    }
+
+    pub(crate) fn new_pack_name(&self) -> String {
+        format!("{}-{}", self.fence, unique_name())
+    }
+
+    pub(crate) const fn bucket(&self) -> &Bucket {
+        &self.bucket
+    }
+
+    /// Reads the head. Fails, and ends this claim, if another node has claimed the volume.
+    pub(crate) fn confirm_claim(&self) -> io::Result<Ownership> {
+        let current = Ownership::read(&self.bucket, &self.folder)?;
+        if !current.is_held_by(self) {
+            self.stop();
+            return Err(fenced());
+        }
+        Ok(current)
     }
 
     /// The head with all committed entries applied, and every pack that either referred to.
-    fn replay(&self) -> io::Result<(Ownership, Vec<String>)> {
-        let mut current = Ownership::read(&self.bucket, &self.folder)?;
-        if !current.is_held_by(self) {
-            self.stop();
-        }
-        let packs = current.replay(self.position()?.1)?;
+    fn replay(&self, tables: Tables) -> io::Result<(Ownership, Vec<String>)> {
+        let mut current = self.confirm_claim()?;
+        let packs = current.replay_with(self.position()?.1, tables)?;
         Ok((current, packs))
     }
 
@@ -219,7 +254,7 @@ impl Volume {
         }
     }
 
-    fn pack_key(&self, name: &str) -> String {
+    pub(crate) fn pack_key(&self, name: &str) -> String {
         pack_key(&self.folder, name)
     }
 }

@@ -66,6 +66,8 @@ pub(crate) struct PodConfig {
     pub(crate) storage_file: Option<PathBuf>,
     /// The `HOST:PORT` at which the bucket's other nodes reach this one.
     pub(crate) node_address: Option<String>,
+    /// The most disk space that a node uses to cache file contents from its bucket.
+    pub(crate) node_cache: Option<limits::Size<0>>,
     /// The folder of the phone app; `../share/rhizome/app` beside the binary by default.
     pub(crate) app_dir: Option<PathBuf>,
     /// The HTTPS address from which phones load the app, instead of from a cloud peer.
@@ -129,6 +131,7 @@ impl PodConfig {
             admin_domain: self.admin_domain.or(next.admin_domain),
             storage_file: self.storage_file.or(next.storage_file),
             node_address: self.node_address.or(next.node_address),
+            node_cache: self.node_cache.or(next.node_cache),
             app_dir: self.app_dir.or(next.app_dir),
             console_url: self.console_url.or(next.console_url),
             advertise: self.advertise.or(next.advertise),
@@ -197,6 +200,7 @@ impl PodConfig {
                 .map(|all| all.split(',').map(|one| one.trim().into()).collect()),
             storage_file: text("RHIZOME_STORAGE_FILE")?.map(PathBuf::from),
             node_address: text("RHIZOME_NODE_ADDRESS")?,
+            node_cache: limits::variable(text, "RHIZOME_NODE_CACHE")?,
             app_dir: text("RHIZOME_APP_DIR")?.map(PathBuf::from),
             admin_domain: text("RHIZOME_ADMIN_DOMAIN")?,
             console_url: text("RHIZOME_CONSOLE_URL")?,

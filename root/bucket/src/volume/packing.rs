@@ -2,13 +2,14 @@
 //!
 //! Packing reads the bucket instead of the cache, so local corruption cannot spread.
 
-use super::{Head, Ownership, Volume, entries, fenced, head_key, log_key};
+use super::{Head, Ownership, Tables, Volume, entries, fenced, head_key, log_key};
 use crate::fencing::is_garbage;
-use crate::manifest::{Extent, Manifest, Operation};
+use crate::manifest::{Extent, Manifest, Operation, is_block_pack};
 use crate::{encode, lock};
 use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 /// These bound the requests and the memory of a replay.
 const ENTRIES_MAX: u64 = 256;
@@ -24,8 +25,10 @@ pub(super) struct Backlog {
 }
 
 impl Backlog {
-    pub(super) fn of(entries: u64) -> Self {
-        Self { entries, ..Self::default() }
+    /// A head of version 1 lists the block packs itself, and shrinks after the first commit.
+    pub(super) fn of(head: &Head, next: u64) -> Self {
+        let frees_space = head.files.0.keys().any(|file| is_block_pack(file));
+        Self { entries: next - head.base, frees_space, ..Self::default() }
     }
 
     /// Returns whether packing is due, in which case the caller must do it.
@@ -52,6 +55,7 @@ impl Volume {
         self.stop();
         let packs = self.bucket.list(&format!("{}/packs", self.folder))?;
         (current.head.base, current.head.files) = (end, Manifest::default());
+        current.head.tables.clear();
         match is_held {
             true => self.publish(&current, packs.into_iter().map(|pack| pack.name).collect()),
             false => Err(fenced()),
@@ -85,37 +89,51 @@ impl Volume {
 
     pub(crate) fn pack(&self) -> io::Result<()> {
         let _packing = lock(&self.packing);
-        let (mut current, candidates) = self.replay()?;
+        let (mut current, candidates) = self.replay(Tables::Changed)?;
         for extent in current.head.files.0.values_mut().flatten() {
             if let Extent::Inline(bytes) = extent {
                 *extent = self.upload(bytes)?;
             }
         }
-        self.publish(&current, candidates)
+        let block_packs = current.head.store_tables(self)?;
+        let mut unused: BTreeSet<String> = candidates.into_iter().collect();
+        for live in current.head.files.packs().chain(block_packs.packs()) {
+            unused.remove(live);
+        }
+        self.publish(&current, unused)?;
+        if !self.has_swept.load(Ordering::Relaxed) {
+            self.sweep(current.head)?;
+            self.has_swept.store(true, Ordering::Relaxed);
+        }
+        Ok(())
     }
 
-    fn publish(&self, current: &Ownership, candidates: Vec<String>) -> io::Result<()> {
+    /// Replaces the head, then deletes the `unused` packs and the entries that it covers.
+    fn publish(&self, current: &Ownership, unused: BTreeSet<String>) -> io::Result<()> {
         let (key, head) = (head_key(&self.folder), encode(&current.head));
         self.bucket.put_if(&key, Some(&current.version), &head)?.ok_or_else(fenced)?;
-        self.sweep(&current.head, candidates.into_iter().collect())
-    }
-
-    /// Also deletes what earlier owners left behind. An unknown pack of this or a later claim may
-    /// be about to be committed, and stays.
-    fn sweep(&self, head: &Head, mut packs: BTreeSet<String>) -> io::Result<()> {
-        let fence_of = |name: &str| name.split_once('-')?.0.parse::<u64>().ok();
-        let stored = self.bucket.list(&format!("{}/packs", self.folder))?;
-        let stored = stored.into_iter().map(|pack| pack.name);
-        packs.extend(stored.filter(|name| fence_of(name).is_some_and(|fence| fence < self.fence)));
-        for live in head.files.packs() {
-            packs.remove(live);
-        }
-        let mut garbage: Vec<String> = packs.iter().map(|name| self.pack_key(name)).collect();
+        // If a deletion fails, the next packing looks for what is left of earlier claims.
+        let has_swept = self.has_swept.swap(false, Ordering::Relaxed);
+        let mut garbage: Vec<String> = unused.into_iter().map(|it| self.pack_key(&it)).collect();
         for (number, is_fence) in entries(&self.bucket, &self.folder)? {
-            if is_garbage(number, is_fence, head.base) {
+            if is_garbage(number, is_fence, current.head.base) {
                 garbage.push(log_key(&self.folder, number));
             }
         }
-        self.bucket.delete(garbage)
+        self.bucket.delete(garbage)?;
+        self.has_swept.store(has_swept, Ordering::Relaxed);
+        Ok(())
+    }
+
+    /// Deletes what earlier owners left behind. It lists all packs, so a claim does it only once.
+    /// An unknown pack of this or a later claim may be about to be committed, and stays.
+    fn sweep(&self, mut head: Head) -> io::Result<()> {
+        let fence_of = |name: &str| name.split_once('-')?.0.parse::<u64>().ok();
+        let tables = head.load_tables(&self.bucket, &self.folder, &|_| true)?;
+        let live: BTreeSet<&String> = head.files.packs().chain(&tables).collect();
+        let mut stored = self.bucket.list(&format!("{}/packs", self.folder))?;
+        stored.retain(|pack| fence_of(&pack.name).is_some_and(|fence| fence < self.fence));
+        stored.retain(|pack| !live.contains(&pack.name));
+        self.bucket.delete(stored.iter().map(|pack| self.pack_key(&pack.name)).collect())
     }
 }

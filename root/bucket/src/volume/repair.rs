@@ -1,7 +1,7 @@
 //! Finds and closes gaps in the log of a volume that has no running owner.
 
 use super::{Head, Volume, entries, head_key, log_key};
-use crate::{Bucket, decode};
+use crate::Bucket;
 use std::collections::BTreeMap;
 use std::io;
 
@@ -25,7 +25,7 @@ impl Volume {
     /// Fails if the bucket is unavailable, or the head is corrupt.
     pub fn inspect(bucket: &Bucket, folder: &str) -> io::Result<Option<Damage>> {
         let Some(head) = bucket.get(&head_key(folder))? else { return Ok(Some(Damage::NoHead)) };
-        Ok(diagnose(decode::<Head>(&head.bytes)?.base, &entries(bucket, folder)?))
+        Ok(diagnose(Head::decode(&head.bytes)?.base, &entries(bucket, folder)?))
     }
 
     /// Creates fences at the numbers of [`Damage::Gaps`]. The caller must first record that the

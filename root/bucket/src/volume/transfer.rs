@@ -1,14 +1,15 @@
-//! Copies whole volumes from and to a local disk.
+//! Copies volumes from and to a local disk.
 
-use super::{Ownership, Volume, entries, pack_key};
+use super::{Ownership, Tables, Volume, entries, pack_key};
 use crate::envelope::corrupt;
-use crate::manifest::{Extent, Operation};
-use crate::{Bucket, lock};
-use rhizome_store::Disk;
+use crate::manifest::{Extent, Manifest, Operation, is_block_pack};
+use crate::{Bucket, PackCache, lock};
+use rhizome_store::{Disk, PACK_BYTES_MAX};
 use std::io;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
-const IMPORT_PACK_BYTES: usize = 4 << 20;
+const IMPORT_PACK_BYTES: usize = PACK_BYTES_MAX as usize;
 
 /// Each further attempt at an export needs the owner to have packed meanwhile.
 const EXPORT_ATTEMPTS_MAX: usize = 20;
@@ -20,7 +21,7 @@ impl Volume {
     ///
     /// Fails if a disk or the bucket fails, or the copy differs.
     pub fn import(self: &Arc<Self>, sources: &[&dyn Disk]) -> io::Result<()> {
-        let (current, _) = self.replay()?;
+        let (current, _) = self.replay(Tables::All)?;
         let earlier = current.head.files.0.keys().cloned();
         let mut operations: Vec<_> = earlier.map(Operation::Remove).collect();
         let mut buffer = vec![0; IMPORT_PACK_BYTES];
@@ -29,7 +30,8 @@ impl Volume {
                 operations.push(Operation::Create(name.clone()));
                 let mut offset = 0;
                 while let len @ 1.. = source.read_at(&name, offset, &mut buffer)? {
-                    let (extent, mut copy) = (self.upload(&buffer[..len])?, Vec::new());
+                    let extent = self.upload_part(&name, &buffer[..len])?;
+                    let mut copy = Vec::new();
                     current.read_extents(std::slice::from_ref(&extent), &mut |bytes| {
                         copy.extend_from_slice(bytes);
                         Ok(())
@@ -45,10 +47,40 @@ impl Volume {
         self.commit(&operations)
     }
 
-    /// Replaces the files of `target` with the volume's.
-    pub(crate) fn download(&self, target: &dyn Disk) -> io::Result<()> {
+    fn upload_part(&self, file: &str, bytes: &[u8]) -> io::Result<Extent> {
+        if !is_block_pack(file) {
+            return self.upload(bytes);
+        }
+        let name = self.new_pack_name();
+        self.bucket.put_chunks(&self.pack_key(&name), bytes)?;
+        Ok(Extent::Chunks(name, bytes.len() as u64))
+    }
+
+    /// Replaces the files of `target` with the volume's journal, and returns its block packs.
+    /// `target` is empty after an error. If the journal does not fit, it is not downloaded, and
+    /// later calls make no request until it does.
+    pub(crate) fn download(&self, target: &dyn Disk, cache: &PackCache) -> io::Result<Manifest> {
         let _packing = lock(&self.packing);
-        self.replay()?.0.write_files(target)
+        clear(target)?;
+        if let bytes @ 1.. = self.refused_bytes.load(Ordering::Relaxed) {
+            cache.make_room(bytes)?;
+        }
+        let (mut current, _) = self.replay(Tables::All)?;
+        let block_packs = current.head.files.take_block_packs();
+        self.refused_bytes.store(current.head.files.bytes(), Ordering::Relaxed);
+        cache.make_room(current.head.files.bytes())?;
+        if let Err(error) = current.write_files(target) {
+            return clear(target).and(Err(error));
+        }
+        self.refused_bytes.store(0, Ordering::Relaxed);
+        Ok(block_packs)
+    }
+
+    /// The committed extents of a file.
+    pub(crate) fn extents(&self, file: &str) -> io::Result<Vec<Extent>> {
+        let _packing = lock(&self.packing);
+        let extents = self.replay(Tables::All)?.0.head.files.0.remove(file);
+        extents.ok_or_else(|| corrupt(format!("{file} is missing")))
     }
 
     /// Replaces the files of `target` with one state of the volume in `folder`, which includes all
@@ -89,7 +121,7 @@ impl Volume {
 
 impl Ownership {
     fn write_files(&self, target: &dyn Disk) -> io::Result<()> {
-        target.list()?.iter().try_for_each(|name| target.remove(name))?;
+        clear(target)?;
         for (name, extents) in &self.head.files.0 {
             target.create(name)?;
             self.read_extents(extents, &mut |bytes| target.append(name, bytes))?;
@@ -103,21 +135,25 @@ impl Ownership {
         visit: &mut dyn FnMut(&[u8]) -> io::Result<()>,
     ) -> io::Result<()> {
         for run in extents.chunk_by(|a, b| a.pack().is_some() && b.pack().is_some()) {
-            let (mut keys, mut lengths) = (Vec::new(), Vec::new());
-            for extent in run {
-                match extent {
-                    Extent::Inline(bytes) => visit(bytes)?,
-                    Extent::Pack(name, len) => {
-                        keys.push(pack_key(&self.folder, name));
-                        lengths.push(*len as usize);
-                    }
-                }
+            if let [Extent::Inline(bytes)] = run {
+                visit(bytes)?;
+                continue;
             }
-            self.bucket.get_each(&keys, &mut |at, pack| {
+            let names = run.iter().filter_map(Extent::pack);
+            let keys: Vec<_> = names.map(|name| pack_key(&self.folder, name)).collect();
+            self.bucket.fetch_each(&keys, &mut |at, stored| {
+                let pack = match run[at] {
+                    Extent::Chunks(..) => self.bucket.decrypt_chunks(&keys[at], &stored?)?,
+                    _ => self.bucket.decrypt(&keys[at], &stored?)?,
+                };
                 let too_short = || corrupt(format!("{} is too short", keys[at]));
-                visit(pack?.get(..lengths[at]).ok_or_else(too_short)?)
+                visit(pack.get(..run[at].len() as usize).ok_or_else(too_short)?)
             })?;
         }
         Ok(())
     }
+}
+
+fn clear(disk: &dyn Disk) -> io::Result<()> {
+    disk.list()?.iter().try_for_each(|name| disk.remove(name))
 }

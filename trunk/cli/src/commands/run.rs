@@ -140,6 +140,7 @@ fn settings(config: &PodConfig, context: &Context) -> PodSettings {
     settings.admin_domain = config.admin_domain.clone();
     settings.storage_file = config.storage_file.clone();
     settings.node_address = config.node_address.clone();
+    settings.node_cache = config.node_cache.map(Size::bytes);
     settings.limits = config.limits();
     settings.upload_bandwidth = config.upload_bandwidth.map(Size::bytes);
     settings.download_bandwidth = config.download_bandwidth.map(Size::bytes);

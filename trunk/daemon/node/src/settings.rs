@@ -32,6 +32,8 @@ pub struct PodSettings {
     pub storage_file: Option<PathBuf>,
     /// The `HOST:PORT` at which the bucket's other nodes reach this one.
     pub node_address: Option<String>,
+    /// The most bytes of block packs that a node caches on its disk; 32 GiB by default.
+    pub node_cache: Option<u64>,
     /// The rate and memory limits of a host.
     pub limits: crate::limits::HostLimits,
     /// Bytes per second of file contents and attachments that the pod sends; unlimited by default.

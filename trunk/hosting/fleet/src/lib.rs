@@ -32,13 +32,16 @@ pub use rhizome_bucket::{Credentials, S3Config};
 
 use config::{Cluster, NODE_ID_FILE, StorageFile};
 use rhizome_api::{ApiError, Problem};
-use rhizome_bucket::{Bucket, BucketRecords, unique_name};
+use rhizome_bucket::{Bucket, BucketRecords, PackCache, unique_name};
 use rhizome_home::Home;
 use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_node::{Features, Node, PodError, PodOptions, PodSettings};
 use std::io;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+
+/// The default of the setting `node_cache`.
+const CACHE_BYTES_MAX: u64 = 32 << 30;
 
 /// One node's view of the host.
 pub struct Fleet {
@@ -47,6 +50,7 @@ pub struct Fleet {
     id: String,
     heartbeat_interval: Duration,
     mirror: Mutex<mirror::Mirror>,
+    pack_cache: Arc<PackCache>,
     slots: ownership::Slots,
     signals: heartbeat::Signals,
 }
@@ -74,8 +78,9 @@ impl Fleet {
             return Err(PodError::Setting { name: "node_address", reason: error.to_string() });
         }
         let home = Home::open(&options.dir)?;
-        let fleet = block_in_place(|| Self::open(&home, &file)).map_err(PodError::Storage)?;
-        Ok(Some(Arc::new(fleet)))
+        let cache_bytes = settings.node_cache.unwrap_or(CACHE_BYTES_MAX);
+        let fleet = block_in_place(|| Self::open(&home, &file, cache_bytes));
+        Ok(Some(Arc::new(fleet.map_err(PodError::Storage)?)))
     }
 
     /// Makes the node store its records and tenants in the bucket.
@@ -101,22 +106,27 @@ impl Fleet {
         });
     }
 
-    fn open(home: &Home, file: &StorageFile) -> io::Result<Self> {
+    fn open(home: &Home, file: &StorageFile, cache_bytes: u64) -> io::Result<Self> {
         let bucket = file.connect()?;
         bucket.probe()?;
         let cluster = Cluster::read(&bucket)?.filter(|cluster| cluster.is_ready);
         let unfinished = "it holds no host yet; run `rhizome admin storage migrate` to the end";
         let id = enroll(home, &cluster.ok_or_else(|| io::Error::other(unfinished))?)?;
-        let fleet = Self {
+        let mut fleet = Self {
             bucket,
             id,
             heartbeat_interval: file.heartbeat_interval(),
             mirror: Mutex::new(mirror::Mirror::scan(home)?),
+            pack_cache: Arc::new(PackCache::open(home.dir(), 0, &[])),
             slots: ownership::Slots::default(),
             signals: heartbeat::Signals::default(),
         };
         fleet.refresh_all(None)?;
         lock(&fleet.mirror).set_aside_unlisted()?;
+        // Only now, because mirroring deletes and moves tenants' folders.
+        let folders: Vec<_> =
+            mirror::tenant_folders(home)?.iter().map(mount::pack_folder).collect();
+        fleet.pack_cache = Arc::new(PackCache::open(home.dir(), cache_bytes, &folders));
         Ok(fleet)
     }
 }

@@ -166,6 +166,7 @@ fn uninstall(running: Running<'_>, folder: &IdentityHome) -> io::Result<()> {
     };
     node.expel(folder);
     close(node, folder)?;
+    fleet.pack_cache.clear(&crate::mount::pack_folder(folder));
     fleet.slots.of(folder).discard(node)?;
     // A connection that arrived before `expel` may have opened it again.
     close(node, folder)

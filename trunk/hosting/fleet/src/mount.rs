@@ -5,7 +5,7 @@ use crate::mirror::volume_of;
 use crate::notes::Notes;
 use crate::ownership::{Owner, Slot};
 use crate::{Fleet, directory, lock, log_failure};
-use rhizome_bucket::{Bucket, ObjectDisk, Volume, decode, encode};
+use rhizome_bucket::{LocalCache, ObjectDisk, Volume, decode, encode};
 use rhizome_home::IdentityHome;
 use rhizome_node::identity::repair::NEVER_WHOLE_MS;
 use rhizome_node::identity::{Handover, OpenIdentityError};
@@ -13,6 +13,7 @@ use rhizome_node::order::RESTORED_NOTE;
 use rhizome_node::storage::Mounted;
 use rhizome_node::{Identity, Node, PodError};
 use rhizome_store::{Mark, StoreFolder, sync_folder};
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fs, io};
@@ -33,6 +34,18 @@ pub(crate) struct Mount {
     pub reported: Usage,
 }
 
+/// A tenant's part of the node's cache of block packs.
+pub(crate) fn pack_folder(home: &IdentityHome) -> PathBuf {
+    home.dir().join("pack-cache")
+}
+
+/// Tells the quota how much is in the bucket only. Not synced, because every mount writes it.
+fn note_pack_bytes(home: &IdentityHome, bytes: u64) -> io::Result<()> {
+    let path = home.dir().join(IdentityHome::PACK_BYTES_NOTE);
+    fs::write(path.with_extension("new"), bytes.to_string())?;
+    fs::rename(path.with_extension("new"), path)
+}
+
 impl Fleet {
     pub(crate) fn mount_tenant(
         &self,
@@ -50,8 +63,7 @@ impl Fleet {
                 let Owner::This(volume) = self.locate(home).map_err(PodError::Storage)? else {
                     return Err(PodError::OnOtherNode);
                 };
-                let mount =
-                    Mount::open(&self.bucket, home, &folder, volume).map_err(PodError::Storage)?;
+                let mount = Mount::open(self, home, &folder, volume).map_err(PodError::Storage)?;
                 if !mount.disk.is_reused() {
                     node.forget_rows(&id)?;
                     home.change_meta(|meta| meta.checked_ms = None)?;
@@ -77,12 +89,13 @@ impl Fleet {
 
 impl Mount {
     fn open(
-        bucket: &Bucket,
+        fleet: &Fleet,
         home: &IdentityHome,
         folder: &StoreFolder,
         volume: Arc<Volume>,
     ) -> io::Result<Self> {
-        let (entry, mirrored) = (directory::read(bucket, &home.folder_name())?, volume_of(home)?);
+        let entry = directory::read(&fleet.bucket, &home.folder_name())?;
+        let mirrored = volume_of(home)?;
         let copy = entry.live().filter(|copy| copy.volume == mirrored);
         let reported =
             copy.ok_or_else(|| io::Error::other("the tenant was removed"))?.usage.clone();
@@ -92,7 +105,16 @@ impl Mount {
             sync_folder(home.dir())?;
         }
         let stamp = stamp.and_then(|bytes| decode(&bytes).ok());
-        let disk = Arc::new(ObjectDisk::open(volume, Arc::new(folder.segments_disk()?), stamp)?);
+        let tenant = home.clone();
+        let local = LocalCache {
+            journal: Arc::new(folder.segments_disk()?),
+            packs: Arc::clone(&fleet.pack_cache),
+            pack_folder: pack_folder(home),
+            on_resize: Box::new(move |bytes| {
+                log_failure("record a tenant's size", note_pack_bytes(&tenant, bytes));
+            }),
+        };
+        let disk = Arc::new(ObjectDisk::open(volume, local, stamp)?);
         let saved = Notes::read(&*disk)?;
         if !disk.is_reused() {
             home.remove_note(RESTORED_NOTE);

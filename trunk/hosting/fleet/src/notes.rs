@@ -22,7 +22,7 @@ const DRAFT: &str = "notes.new";
 const FOLDERS: [&str; 3] = ["", "evidence/", "sponsored/"];
 
 /// Files that are stored elsewhere or describe the cache, without their extensions.
-const EXCLUDED: [&str; 8] = [
+const EXCLUDED: [&str; 9] = [
     "genesis",
     "keys",
     "meta",
@@ -31,6 +31,7 @@ const EXCLUDED: [&str; 8] = [
     VOLUME_NOTE,
     STAMP_NOTE,
     IdentityHome::STORED_BYTES_NOTE,
+    IdentityHome::PACK_BYTES_NOTE,
 ];
 
 /// The notes that are also copied to the directory.

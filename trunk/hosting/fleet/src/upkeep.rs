@@ -37,6 +37,7 @@ pub(crate) async fn run(fleet: Arc<Fleet>, node: Node) {
 
 impl Fleet {
     fn upkeep(&self, node: &Node, is_full_round: bool) {
+        self.pack_cache.trim();
         let rounds = &self.signals.doubtful_rounds;
         let is_doubtful = rounds.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok();
         // Weak, because a tenant cannot close while it is referenced.

@@ -54,10 +54,16 @@ impl IdentityHome {
     #[doc(hidden)]
     pub const STORED_BYTES_NOTE: &str = "stored-bytes";
 
+    /// The note that holds the size of the packs of a store in use, if they are in a bucket.
+    #[doc(hidden)]
+    pub const PACK_BYTES_NOTE: &str = "pack-bytes";
+
     /// The size of the store, whether it is on this disk or in a bucket.
     #[must_use]
     pub fn stored_bytes(&self) -> u64 {
-        let noted = || String::from_utf8(self.note(Self::STORED_BYTES_NOTE)?).ok()?.parse().ok();
-        noted().unwrap_or_else(|| folder_bytes(&self.store_dir()))
+        let noted = |name| String::from_utf8(self.note(name)?).ok()?.parse::<u64>().ok();
+        noted(Self::STORED_BYTES_NOTE).unwrap_or_else(|| {
+            folder_bytes(&self.store_dir()) + noted(Self::PACK_BYTES_NOTE).unwrap_or(0)
+        })
     }
 }
