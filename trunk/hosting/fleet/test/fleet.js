@@ -183,10 +183,10 @@ export class Fleet {
   }
 
   /** Destroys the laptop, so that only the host has its data, and restores it from the 24 words. */
-  async recover(laptop, via) {
+  async recover(laptop, via, retired = 'laptop') {
     await laptop.kill();
     const device = await this.device(via, laptop.confirmed);
-    const request = { words: laptop.words, peer: this.address, name: 'new', kind: 'laptop', retire: ['laptop'] };
+    const request = { words: laptop.words, peer: this.address, name: `${retired} 2`, kind: 'laptop', retire: [retired] };
     await device.events('recovery.restore', request)('done');
     await device.isComplete();
     await device.confirm();

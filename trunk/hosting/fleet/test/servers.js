@@ -89,8 +89,11 @@ export class Minio {
 /**
  * An HTTP proxy for MinIO. `fault(request)` may wait, change the headers, or return 'refuse', 'lose'
  * (forward the request, but respond with an error), or the `status` and S3 `code` of an error.
+ * `take()` returns the traffic of volumes since its previous call.
  */
 export async function proxy(t, minio) {
+  const empty = () => ({ PUT: 0, GET: 0, DELETE: 0, ranges: 0, uploaded: 0, downloaded: 0 });
+  let traffic = empty();
   const server = createServer(async (incoming, response) => {
     const fault = await server.fault?.(incoming);
     if (fault === 'refuse') return response.writeHead(403).end();
@@ -100,6 +103,12 @@ export async function proxy(t, minio) {
     }
     const { method, headers } = incoming;
     const forwarded = request(minio.url + incoming.url, { method, headers, agent: false }, (reply) => {
+      if (incoming.url.includes('volumes')) {
+        traffic[method] += 1;
+        traffic.ranges += headers.range ? 1 : 0;
+        traffic.uploaded += Number(headers['content-length'] ?? 0);
+        traffic.downloaded += Number(reply.headers['content-length'] ?? 0);
+      }
       if (fault === 'lose') reply.resume().on('end', () => response.writeHead(503).end());
       else reply.pipe(response.writeHead(reply.statusCode, reply.headers));
     });
@@ -107,7 +116,12 @@ export async function proxy(t, minio) {
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   t.after(() => server.close().closeAllConnections());
-  return Object.assign(server, { url: `http://127.0.0.1:${server.address().port}` });
+  const take = () => {
+    const taken = traffic;
+    traffic = empty();
+    return taken;
+  };
+  return Object.assign(server, { take, url: `http://127.0.0.1:${server.address().port}` });
 }
 
 /** A UDP load balancer. `target(port)` chooses the node's port for a device's port. */

@@ -3,9 +3,10 @@
 
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { cpSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { get } from '../../../sites/site/test/support.js';
+import { Album } from './album.js';
 import { initBucket } from './backups.js';
 import { APP, Fleet } from './fleet.js';
 import { CREDENTIALS, folder, until } from './servers.js';
@@ -36,8 +37,58 @@ async function publish(host) {
   host.site = await host.laptop.publish('shop', host.page);
 }
 
+/** A tenant with a folder on two devices, and with a table of block packs in its volume. */
+async function newFamily({ fleet, node }) {
+  const [writer, album] = [await fleet.tenant('Dora', node), new Album().add(1, 100_000)];
+  await album.upload(writer);
+  await writer.ask('snapshot.create', {});
+  await writer.command('snapshot prune --forget-history');
+  const reader = await fleet.link(writer, node, 'phone');
+  await album.download(reader);
+  await Promise.all([reader.stop(), writer.stop()]);
+  return { writer, reader, album };
+}
+
+/** Adds a file that has two chunks. */
+async function addPhoto(host) {
+  host.family ??= await newFamily(host);
+  await host.family.writer.run();
+  host.family.album.add(1, 1_200_000);
+}
+
+/** Leaves the family's files in the bucket only, and makes the node open its volumes again. */
+async function dropCaches({ node, family }) {
+  await family.writer.stop();
+  await node.stop();
+  for (const name of readdirSync(join(node.folder, 'identities'))) {
+    const remove = (file) => rmSync(join(node.folder, 'identities', name, file), { recursive: true, force: true });
+    ['pack-cache', 'cache-stamp'].forEach(remove);
+  }
+  await node.run();
+}
+
+async function download({ node, family: { reader, album } }) {
+  await album.download(await reader.run()).finally(() => reader.stop());
+  assert.doesNotMatch(node.log(), /damaged|corrupt/);
+}
+
 export const OPERATIONS = {
   write: { run: ({ laptop }) => laptop.confirm() },
+
+  upload: {
+    prepare: addPhoto,
+    run: ({ family }) => family.album.upload(family.writer),
+    check: (host) => dropCaches(host).then(() => download(host)),
+  },
+
+  download: {
+    async prepare(host) {
+      await addPhoto(host);
+      await host.family.album.upload(host.family.writer);
+      await dropCaches(host);
+    },
+    run: download,
+  },
 
   backup: {
     async run({ node }) {

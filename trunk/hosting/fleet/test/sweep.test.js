@@ -20,6 +20,7 @@ const FAULTS = {
 const SAMPLE = [
   ['write', 'lost reply', /PUT .*log/],
   ['takeover', 'no bucket', /GET .*records\/sites\/blog/],
+  ['download', 'no bucket', /GET range .*packs/],
   ['publish', 'conflict', /PUT .*blocks/],
   ['admit', 'lost reply', /PUT .*tenants/],
   ['backup', 'unavailable', /GET .*log/],
@@ -62,8 +63,8 @@ async function inject(host, name, fault, isDue) {
   const [operation, seen] = [OPERATIONS[name], new Map()];
   let [response, left, hit] = FAULTS[fault];
   await operation.prepare?.(host);
-  host.front.fault = ({ method, url }) => {
-    const request = `${method} ${decodeURIComponent(url)}`;
+  host.front.fault = ({ method, url, headers }) => {
+    const request = `${method}${headers.range ? ' range' : ''} ${decodeURIComponent(url)}`;
     if (SHARED.some(([pattern, owner]) => pattern.test(request) && name !== owner)) return undefined;
     const kind = request.replace(/[\w-]{16,}|(?<=\/)([\da-f]{2}|\d+)(?=\/|$)/g, '*');
     const count = seen.set(kind, (seen.get(kind) ?? 0) + 1).get(kind);
