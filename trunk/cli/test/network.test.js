@@ -10,6 +10,8 @@ import { folderWith, until } from '../../console/test/pod.js';
 import { SERVER, newInternet, skip } from './network.js';
 
 const NO_UDP = 'meta l4proto udp drop';
+// The first bit of a QUIC packet is set only during the handshake.
+const HANDSHAKES_ONLY = 'meta l4proto udp @th,64,1 0 drop';
 const CONFIRMED = ['--wait', 'confirmed', '--timeout', '2m'];
 
 const httpsHost = (internet) =>
@@ -89,6 +91,23 @@ describe('connectivity', { skip, concurrency: 3 }, () => {
     const { status, stdout } = distrustful.text('netcheck', 'wss://pods.test');
     assert.equal(status, 1);
     assert.match(stdout, /✘ pods.test over WebSocket: .*certificate/);
+  });
+
+  it('falls back when UDP passes only handshakes, and returns once it carries data', async (t) => {
+    const internet = await newInternet(t);
+    const [host, home] = await Promise.all([httpsHost(internet), internet.home(1, { filter: HANDSHAKES_ONLY })]);
+    const laptop = await newUser(home);
+    await laptop.addHost(host.invitation);
+    await laptop.run('data', 'set', 'notes/a', 'n=1', ...CONFIRMED);
+    await laptop.usesPath('cloud', 'websocket');
+    const { probes, advice } = await laptop.run('netcheck');
+    assert.deepEqual(probes.map(({ error }) => error ?? 'ok'), ['the handshake succeeds, but data does not get through', 'ok']);
+    assert.match(advice[0], /UDP to cloud is blocked/);
+    // The first attempt to return to UDP has failed by now, and has left the tunnel alone.
+    assert.equal((await laptop.ask('status')).devices[1].path, 'websocket');
+    home.filter('');
+    await laptop.usesPath('cloud', 'direct');
+    await laptop.run('data', 'set', 'notes/b', 'n=2', ...CONFIRMED);
   });
 
   it('punches through two NATs, and keeps syncing with the host off', async (t) => {

@@ -62,6 +62,7 @@ mod recover;
 mod recover_again;
 mod reform;
 mod repair;
+mod replace;
 mod rollback;
 mod routers;
 mod salvage;

@@ -40,6 +40,10 @@ fn every_verb_asks_for_its_method() {
     method(&["device", "keep", "a"], "device.keep");
     method(&["device", "away", "a", "--back"], "device.away");
     method(&["device", "lost", "a", "--confirm=a"], "device.lost");
+    method(&["device", "replace", "a", "--by", "b"], "device.replace");
+    method(&["device", "promote"], "device.promote");
+    method(&["device", "restored"], "device.copied");
+    method(&["alarm", "dismiss", "--all"], "alarm.dismiss");
     method(&["cluster", "reform", "--confirm=a"], "cluster.reform");
     method(&["peer", "add", "h:1"], "peer.add");
     method(&["peer", "list"], "peer.list");
@@ -115,9 +119,14 @@ fn secrets_are_never_flags() {
     walk(&command(), &mut found);
     expect![[r#"
         [
+            "link words_file",
             "join code_file",
+            "join words_file",
             "lost words_file",
+            "replace words_file",
+            "promote words_file",
             "reform words_file",
+            "add words_file",
             "move words_file",
             "remove words_file",
             "leave words_file",
@@ -283,19 +292,23 @@ fn help_of_a_bare_noun() {
               rhizome device list
               rhizome device link                     on an existing device
               rhizome device join                     on the new device
+              rhizome device link --replace phone     link a device in place of an old one
               rhizome device lost "Ana's phone" --dry-run
 
             Usage: rhizome device [OPTIONS] <COMMAND>
 
             Commands:
-              list    List this identity's devices
-              link    Show a linking code and approve a new device
-              join    Join an identity using a code from `rhizome device link`
-              rename  Rename a device
-              away    Mark a device as away, so that other devices do not wait for it
-              lost    Remove a lost device and rotate the keys
-              keep    Keep a device whose removal did not take effect, and dismiss the warning
-              help    Print this message or the help of the given subcommand(s)
+              list      List this identity's devices
+              link      Show a linking code and approve a new device
+              join      Join an identity using a code from `rhizome device link`
+              rename    Rename a device
+              away      Mark a device as away, so that other devices do not wait for it
+              lost      Remove a lost device and rotate the keys
+              keep      Keep a device whose removal did not take effect, and dismiss the warning
+              replace   Remove an old device, and pass its roles to one that is linked already
+              promote   Make this device an admin, with the recovery words
+              restored  Confirm that no other computer uses a copy of this pod's folder
+              help      Print this message or the help of the given subcommand(s)
 
             Options:
               -h, --help  Print help

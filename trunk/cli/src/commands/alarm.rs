@@ -4,8 +4,10 @@ use crate::context::Context;
 use crate::format::clean_line;
 use crate::render;
 use clap::{Args, Subcommand};
-use rhizome_api::alarm::{Alarm, CheckRequest, ExportRequest, LieKind};
-use rhizome_api::{AlarmCheck, AlarmExport, AlarmList, ApiError, Empty, Exit, Method, word};
+use rhizome_api::alarm::{Alarm, CheckRequest, DismissRequest, ExportRequest, LieKind};
+use rhizome_api::{
+    AlarmCheck, AlarmDismiss, AlarmExport, AlarmList, ApiError, Empty, Exit, Method, word,
+};
 use rhizome_home::client::absolute;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -26,6 +28,19 @@ pub(crate) enum AlarmCommand {
     Export(ExportArgs),
     /// Verify an evidence file from any identity.
     Check(CheckArgs),
+    /// Dismiss the notice about a repaired rollback; the evidence stays.
+    Dismiss(DismissArgs),
+}
+
+/// Flags of `alarm dismiss`.
+#[derive(Args, Debug)]
+pub(crate) struct DismissArgs {
+    /// Alarm id or id prefix.
+    #[arg(required_unless_present = "all")]
+    id: Option<String>,
+    /// Dismiss all notices, also in your spaces.
+    #[arg(long, conflicts_with = "id")]
+    all: bool,
 }
 
 /// Flags of `alarm export`.
@@ -51,6 +66,7 @@ impl AlarmCommand {
             Self::List => AlarmList::NAME,
             Self::Export(_) => AlarmExport::NAME,
             Self::Check(_) => AlarmCheck::NAME,
+            Self::Dismiss(_) => AlarmDismiss::NAME,
         }
     }
 }
@@ -79,6 +95,9 @@ pub(super) async fn perform(command: AlarmCommand, context: &Context) -> Result<
                         (lost.as_str(), "if neither applies, remove the device"),
                         (&export, "export the evidence"),
                     ];
+                    if alarm.repaired {
+                        steps.insert(0, ("rhizome alarm dismiss --all", "if it was restored"));
+                    }
                     if own.any(|one| one.lie == LieKind::Order) {
                         let why = "run on another device if data differs or nothing is confirmed";
                         steps.insert(0, ("rhizome cluster reform --anyway", why));
@@ -86,6 +105,10 @@ pub(super) async fn perform(command: AlarmCommand, context: &Context) -> Result<
                     context.next_steps(&steps);
                 }
             }
+        }
+        AlarmCommand::Dismiss(DismissArgs { id, .. }) => {
+            let done = |_: &_, look: &_| render::done("Dismissed on this device.", look);
+            context.answer::<AlarmDismiss>(&DismissRequest { id }, done).await?;
         }
         AlarmCommand::Export(args) => {
             let request = ExportRequest { id: args.id, to: absolute(&args.to)? };

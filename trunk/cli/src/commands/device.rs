@@ -1,21 +1,24 @@
 //! `rhizome device`: seeing, linking, naming and losing devices.
 
+pub(super) mod replace;
+
 use crate::commands::identity::KindArg;
 use crate::commands::recovery::next_steps_and_kit;
 use crate::context::Context;
 use crate::progress::Progress;
 use crate::{prompt, render};
 use clap::{Args, Subcommand};
+use replace::{ReplaceArgs, ReplaceFlags};
 use rhizome_api::data::LsRequest;
 use rhizome_api::device::{
-    AwayRequest, JoinEvent, JoinRequest, KeepRequest, LinkConfirmRequest, LinkEvent, LinkRequest,
-    LostRequest, RenameRequest,
+    AwayRequest, CopiedRequest, JoinEvent, JoinRequest, KeepRequest, LinkAnswer,
+    LinkConfirmRequest, LinkEvent, LinkRequest, LostRequest, PromoteRequest, RenameRequest,
 };
 use rhizome_api::identity::Identity;
 use rhizome_api::{
-    ApiError, DataLs, DeviceAway, DeviceJoin, DeviceKeep, DeviceLink, DeviceLinkCancel,
-    DeviceLinkConfirm, DeviceList, DeviceLost, DeviceRename, Empty, Exit, IdentityList, Method,
-    Problem, Status,
+    ApiError, DataLs, DeviceAway, DeviceCopied, DeviceJoin, DeviceKeep, DeviceLink,
+    DeviceLinkCancel, DeviceLinkConfirm, DeviceList, DeviceLost, DevicePromote, DeviceRename,
+    DeviceReplace, Empty, Exit, IdentityList, Method, Problem, Status,
 };
 use rhizome_pod::{Client, Next};
 use std::path::PathBuf;
@@ -26,6 +29,7 @@ pub(crate) const EXAMPLES: &str = "Examples:
   rhizome device list
   rhizome device link                     on an existing device
   rhizome device join                     on the new device
+  rhizome device link --replace phone     link a device in place of an old one
   rhizome device lost \"Ana's phone\" --dry-run
 ";
 
@@ -46,24 +50,41 @@ pub(crate) enum DeviceCommand {
     Lost(LostArgs),
     /// Keep a device whose removal did not take effect, and dismiss the warning.
     Keep(KeepArgs),
+    /// Remove an old device, and pass its roles to one that is linked already.
+    Replace(ReplaceArgs),
+    /// Make this device an admin, with the recovery words.
+    Promote(PromoteArgs),
+    /// Confirm that no other computer uses a copy of this pod's folder.
+    Restored,
+}
+
+/// Flags of `device promote`.
+#[derive(Args, Debug)]
+pub(crate) struct PromoteArgs {
+    /// Read the recovery words from a file, or - for standard input [default: prompt].
+    #[arg(long, value_name = "FILE")]
+    words_file: Option<PathBuf>,
 }
 
 /// Flags of `device link`.
 #[derive(Args, Debug)]
 #[command(before_help = "Examples:
   rhizome device link
+  rhizome device link --replace \"old laptop\"           also remove the old one
   rhizome device link --session ID --digits 273118     approve from another terminal
 ")]
 pub(crate) struct LinkArgs {
     /// Approve a pending link with the six digits shown on the new device.
-    #[arg(long, requires = "session", value_name = "DIGITS")]
+    #[arg(long, requires = "session", conflicts_with = "replace", value_name = "DIGITS")]
     digits: Option<String>,
     /// Id of the pending link.
     #[arg(long, requires = "digits", value_name = "ID")]
     session: Option<String>,
     /// Invalidate the active linking code.
-    #[arg(long, conflicts_with_all = ["digits", "session"])]
+    #[arg(long, conflicts_with_all = ["digits", "session", "replace"])]
     cancel: bool,
+    #[command(flatten)]
+    replace: ReplaceFlags,
 }
 
 /// Flags of `device join`.
@@ -89,6 +110,11 @@ pub(crate) struct JoinArgs {
     /// Keep this device's documents in a separate identity; --yes merges them without asking.
     #[arg(long)]
     apart: bool,
+    /// Get a new key, because this pod's folder was copied from another computer.
+    #[arg(long, conflicts_with = "apart")]
+    new_computer: bool,
+    #[command(flatten)]
+    replace: ReplaceFlags,
 }
 
 /// Flags of `device rename`.
@@ -157,6 +183,9 @@ impl DeviceCommand {
             Self::Keep(_) => DeviceKeep::NAME,
             Self::Away(_) => DeviceAway::NAME,
             Self::Lost(_) => DeviceLost::NAME,
+            Self::Replace(_) => DeviceReplace::NAME,
+            Self::Promote(_) => DevicePromote::NAME,
+            Self::Restored => DeviceCopied::NAME,
         }
     }
 }
@@ -167,8 +196,23 @@ pub(super) async fn perform(command: DeviceCommand, context: &Context) -> Result
         DeviceCommand::List => {
             context.answer::<DeviceList>(&Empty {}, render::device::list).await?;
         }
-        DeviceCommand::Link(args) => link_or_answer(args, context).await?,
-        DeviceCommand::Join(args) => join(args, context).await?,
+        DeviceCommand::Link(args) => return link_or_answer(args, context).await,
+        DeviceCommand::Join(mut args) => {
+            let replace = std::mem::take(&mut args.replace);
+            join(args, context).await?;
+            return replace.after_join(context).await;
+        }
+        DeviceCommand::Replace(args) => return replace::perform(args, context).await,
+        DeviceCommand::Promote(args) => {
+            let (file, flag) = (args.words_file.as_deref(), "--words-file FILE");
+            let words = prompt::secret(context, file, prompt::KIT_QUESTION, flag).await?;
+            let done = |_: &_, look: &_| render::done("This device is an admin.", look);
+            context.answer::<DevicePromote>(&PromoteRequest { words }, done).await?;
+        }
+        DeviceCommand::Restored => {
+            let done = |_: &_, look: &_| render::done("This device keeps its key.", look);
+            context.answer::<DeviceCopied>(&CopiedRequest::default(), done).await?;
+        }
         DeviceCommand::Rename(args) => {
             let request = RenameRequest { device: args.device, name: args.name };
             context.answer::<DeviceRename>(&request, render::device::renamed).await?;
@@ -186,18 +230,26 @@ pub(super) async fn perform(command: DeviceCommand, context: &Context) -> Result
     Ok(Exit::Ok)
 }
 
-async fn link_or_answer(args: LinkArgs, context: &Context) -> Result<(), ApiError> {
+async fn link_or_answer(args: LinkArgs, context: &Context) -> Result<Exit, ApiError> {
     if args.cancel {
         context.answer::<DeviceLinkCancel>(&Empty {}, |_, _| String::new()).await?;
         context.say("Linking cancelled; no code is active.");
-        return Ok(());
+        return Ok(Exit::Ok);
     }
     if let (Some(session), Some(digits)) = (args.session, args.digits) {
         let request = LinkConfirmRequest { session, digits: only_digits(&digits) };
         context.answer::<DeviceLinkConfirm>(&request, |_, _| String::new()).await?;
-        return Ok(());
+        return Ok(Exit::Ok);
     }
-    link(context).await
+    let consent = args.replace.ask(context, false).await?;
+    let LinkAnswer { device, may_replace } = link(context).await?;
+    let exit = match consent {
+        Some(consent) => consent.perform(context, Some(device.id)).await?,
+        None => replace::offer(context, &device, &may_replace).await?,
+    };
+    let list = ("rhizome device list", "check sync progress");
+    next_steps_and_kit(context, list, "write down your recovery kit").await;
+    Ok(exit)
 }
 
 /// How long a device that was let in is waited for without a word.
@@ -209,7 +261,7 @@ const AWAY: &str = "The new device is approved but not responding. Linking resum
                     --cancel`, and link it again.";
 
 /// Shows the code, takes the digits from the person, and waits for the newcomer.
-async fn link(context: &Context) -> Result<(), ApiError> {
+async fn link(context: &Context) -> Result<LinkAnswer, ApiError> {
     let client = context.client().await?;
     let mut events = client.stream::<DeviceLink>(&LinkRequest {}).await?;
     let (mut asking, mut is_admitted) = (None, false);
@@ -253,9 +305,7 @@ async fn link(context: &Context) -> Result<(), ApiError> {
                 if !context.json {
                     context.print(&render::device::linked(&answer.device, &context.data));
                 }
-                let list = ("rhizome device list", "check sync progress");
-                next_steps_and_kit(context, list, "write down your recovery kit").await;
-                return Ok(());
+                return Ok(answer);
             }
         }
     }
@@ -328,17 +378,21 @@ async fn join(args: JoinArgs, context: &Context) -> Result<(), ApiError> {
     let client = context.client().await?;
     let earlier = in_use(&client).await?;
     let unasked = match earlier.as_ref().filter(|_| !args.apart && !context.yes) {
+        Some(_) if args.new_computer => true,
         Some(earlier) => !may_bring(&client, &earlier.name, context).await?,
         None => false,
     };
     let question = "Type the code that the other device shows:";
     let code =
         prompt::secret(context, args.code_file.as_deref(), question, "--code-file FILE").await?;
-    let JoinArgs { name, kind, at, apart, .. } = args;
+    let JoinArgs { name, kind, at, apart, new_computer, .. } = args;
     // What comes along is read by others, and nothing takes that back.
     if !apart && in_use(&client).await?.map(|now| now.id) != earlier.map(|earlier| earlier.id) {
         let message = "cannot join: the current identity changed while this command was waiting";
         return Err(ApiError::new(Problem::ABORTED, message).hint("rhizome identity list"));
+    }
+    if new_computer {
+        client.call::<DeviceCopied>(&CopiedRequest { new_computer }).await?;
     }
     let request = JoinRequest { code, name, kind: kind.map(Into::into), at, apart, unasked };
     let mut events = client.stream::<DeviceJoin>(&request).await?;

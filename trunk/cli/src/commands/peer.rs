@@ -2,6 +2,7 @@
 
 mod moving;
 
+use crate::commands::device::replace::ReplaceFlags;
 use crate::commands::device::{self, LostArgs};
 use crate::commands::recovery::next_steps_and_kit;
 use crate::context::Context;
@@ -17,6 +18,7 @@ use std::path::PathBuf;
 /// Shown before the verbs.
 pub(crate) const EXAMPLES: &str = "Examples:
   rhizome peer add 'rhizome-peer://pods.example.org:7733#KEY.CODE'
+  rhizome peer add 'rhizome-peer://pods.example.org:7733#KEY.CODE' --replace cloud
   rhizome peer list
   rhizome peer test cloud
   rhizome peer move 'rhizome-peer://pods.example.net:7733#KEY.CODE'
@@ -46,6 +48,8 @@ pub(crate) struct AddArgs {
     /// The host's WebSocket address, used if UDP is blocked [default: wss://HOST].
     #[arg(long, value_name = "URL")]
     via: Option<rhizome_net::TunnelUrl>,
+    #[command(flatten)]
+    replace: ReplaceFlags,
 }
 
 /// Flags of `peer test`.
@@ -87,7 +91,11 @@ pub(super) async fn perform(command: PeerCommand, context: &Context) -> Result<E
         PeerCommand::Add(args) => {
             let via = args.via.map(|url| format!(" {url}")).unwrap_or_default();
             let request = AddRequest { address: args.address + &via };
-            context.answer::<PeerAdd>(&request, render::peer::added).await?;
+            let consent = args.replace.ask(context, true).await?;
+            let added = context.answer::<PeerAdd>(&request, render::peer::added).await?;
+            if let Some(consent) = consent {
+                return consent.perform(context, Some(added.peer.device.id)).await;
+            }
             let status = ("rhizome status", "check sync progress");
             next_steps_and_kit(context, status, "write down your recovery kit").await;
         }

@@ -8,7 +8,7 @@ use crate::table::Table;
 use rhizome_api::DeviceKind;
 use rhizome_api::device::{
     AwayAnswer, Device, JoinAnswer, KeepAnswer, LinkEvent, ListAnswer, LostAnswer, PhoneLink,
-    RenameAnswer, Role,
+    RenameAnswer, ReplaceAnswer, Role,
 };
 use rhizome_api::identity::Identity;
 use rhizome_api::net::NetPath;
@@ -252,6 +252,32 @@ pub(crate) fn kept(answer: &KeepAnswer, look: &Look) -> String {
         &format!("Kept {name}. Repeat this on your other devices to dismiss their warnings."),
         look,
     )
+}
+
+/// The plan or result of a replacement.
+pub(crate) fn replaced(answer: &ReplaceAnswer, look: &Look) -> String {
+    let name = clean_line(&answer.device.name);
+    let mut out = match answer.done {
+        true => done(&format!("Replaced {name}."), look),
+        false => format!("Replacing {name} (last seen: {}):\n", heard(&answer.device, look)),
+    };
+    let mut list = |label: &str, lines: &[String]| {
+        for line in lines {
+            out += &format!("{} {}\n", look.paint(Tone::Attention, label), clean_line(line));
+        }
+    };
+    if !answer.done {
+        list("  •", &answer.steps);
+        list("At risk:", &answer.risks);
+        list("May be lost:", &answer.losses);
+        list("Note:", answer.needs_kit.as_slice());
+    }
+    list("Note:", &answer.cautions);
+    list("Not done:", &answer.unfinished);
+    if answer.done && !answer.committed {
+        out += "The removal is saved but not confirmed yet; see rhizome status.\n";
+    }
+    out
 }
 
 /// What losing a device does or did.

@@ -74,7 +74,7 @@ pub async fn enroll_only(
 }
 
 async fn connect(node: &Node, way: &Way, address: &str) -> Result<Link, ApiError> {
-    let link = Dial::new(node, HOST_NAME, way.expect).connect(&way.addresses).await;
+    let link = Dial::new(node, HOST_NAME, way.expect).probed().connect(&way.addresses).await;
     link.map_err(|error| {
         error.explain(way.unreachable().hint(format!("rhizome peer test {}", word(address))))
     })

@@ -26,7 +26,7 @@ pub use relay::server::{RelayListener, forward as relay_to_admitter};
 use data_encoding::HEXLOWER;
 use invitation::Offer;
 use relay::client::Registrations;
-use rhizome_api::device::{LinkAnswer, LinkConfirmRequest, LinkEvent};
+use rhizome_api::device::{Device, LinkAnswer, LinkConfirmRequest, LinkEvent};
 use rhizome_api::{ApiError, Empty, Problem, Secret};
 use rhizome_block::{CborError, encode};
 use rhizome_channel::LINK_STREAM;
@@ -44,6 +44,7 @@ use rhizome_node::device_kind;
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::control::control_log;
 use rhizome_node::identity::device::describe;
+use rhizome_node::identity::facts::Facts;
 use rhizome_node::local_port::PortGuard;
 use rhizome_replica::{Command, Replica};
 use rhizome_request::device_error::link_refused as refused;
@@ -168,7 +169,8 @@ pub async fn start_link(
     let running = admitting.node.tasks().spawn_graceful(admitting.run_until_stopped(inputs));
     match running.await.map_err(|error| api_error::internal(&error))? {
         Some(AdmitterOutcome::Linked(device)) => {
-            Ok(LinkAnswer { device: describe(&identity, device).await })
+            let device = describe(&identity, device).await;
+            Ok(LinkAnswer { may_replace: predecessors(&identity, &device).await, device })
         }
         Some(AdmitterOutcome::Unclaimed(_)) => Err(ApiError::new(
             Problem::LINK_EXPIRED,
@@ -180,9 +182,27 @@ pub async fn start_link(
     }
 }
 
+/// The absent devices that `new` may replace.
+async fn predecessors(identity: &Identity, new: &Device) -> Vec<Device> {
+    let Ok(mut facts) = Facts::of(identity).await else { return Vec::new() };
+    facts.overlook_stalled(identity);
+    let mut devices = facts.devices();
+    // A peer reports a device as connected for a minute after its storage was erased.
+    let is_namesake = |old: &Device| old.name == new.name && !old.connected;
+    let is_alike = |old: &Device| old.kind == new.kind && old.path.is_none();
+    devices.retain(|it| it.trusted && !it.this && it.id != new.id);
+    devices.retain(|it| is_namesake(it) || is_alike(it));
+    devices.sort_by_key(|it| !is_namesake(it));
+    devices
+}
+
 /// After a restore, a host may have no history and only the checkpoint of a removed device. A new
 /// device does not trust that, so it could not sync through the host.
-async fn renew_checkpoint(identity: &Identity) -> Result<(), ApiError> {
+///
+/// # Errors
+///
+/// Fails if the identity is closed.
+pub async fn renew_checkpoint(identity: &Identity) -> Result<(), ApiError> {
     let is_needed = identity.handle.look(|replica, access| {
         let mut devices = replica.control().state().devices();
         devices.any(|(_, it)| it.is_live() && !it.holds_keys())

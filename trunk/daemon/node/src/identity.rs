@@ -23,13 +23,15 @@
 //! - `diagnosis`: alarms, forks and the preconditions of a reform
 //! - `control`: shared reads of the control log
 //! - `membership`: changing who belongs and who orders, with or without the recovery kit
+//! - `admins`: absent admins, and promoting a device
 //! - `pins`: which sets of blocks are kept where
 //! - `scan_cache`: cached results of scans over those sets
 
 pub mod actor;
+pub mod admins;
 pub mod close;
 pub mod control;
-mod copied;
+pub mod copied;
 pub mod device;
 pub mod diagnosis;
 pub mod facts;

@@ -6,12 +6,14 @@
 //!
 //! - `dial`: reaching the devices that are missing
 //! - `dialer`: one connection attempt, over UDP or a WebSocket
+//! - `path_probe`: whether a UDP path carries data after the handshake
 //! - `punch`: hole punching through a host
 //! - `lan`: finding them on the local network
 //! - `addresses`: telling each other where devices are reached
 //! - `hosts`: where the cloud peers are, sealed
 //! - `other_hosts`: hearing that through one of them
 //! - `former_hosts`: asking a removed one for its successor
+//! - `successor`: meeting the host that has taken over a lost one's address
 //! - `connection`: a connection, over QUIC or a WebSocket
 //! - `session`: reading and writing its frames
 //! - `connections`: which peers are ready, and waiting for them
@@ -41,11 +43,13 @@ pub mod inflow;
 pub mod lan;
 pub mod last_seen;
 pub mod other_hosts;
+pub mod path_probe;
 pub mod presence;
 mod punch;
 mod run_verifier;
 pub mod session;
 mod side_streams;
+mod successor;
 
 pub use rhizome_space::sealed_record;
 

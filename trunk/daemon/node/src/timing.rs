@@ -34,6 +34,8 @@ pub struct Timing {
     pub stall: Duration,
     /// How long a merge of two edits waits for their ancestor's contents.
     pub ancestor: Duration,
+    /// How long all admins may be absent before status warns.
+    pub absent_admin: Duration,
 }
 
 impl Default for Timing {
@@ -46,6 +48,7 @@ impl Default for Timing {
             lost_voter: Duration::from_secs(10),
             stall: Duration::from_secs(60),
             ancestor: Duration::from_mins(10),
+            absent_admin: Duration::from_hours(30 * 24),
         }
     }
 }
@@ -78,6 +81,7 @@ impl Timing {
             ("lost_voter_ms", &mut timing.lost_voter),
             ("stall_ms", &mut timing.stall),
             ("ancestor_ms", &mut timing.ancestor),
+            ("absent_admin_ms", &mut timing.absent_admin),
         ];
         let names = fields.each_ref().map(|(name, _)| *name).join(", ");
         for item in overrides.split(',').map(str::trim).filter(|item| !item.is_empty()) {
@@ -134,6 +138,11 @@ mod tests {
     fn a_merge_waits_ten_minutes_by_default() {
         assert_eq!(Timing::default().ancestor.as_secs(), 600);
         assert_eq!(Timing::parse("ancestor_ms=7").unwrap().ancestor.as_millis(), 7);
+    }
+
+    #[test]
+    fn admins_may_be_absent_for_thirty_days_by_default() {
+        assert_eq!(Timing::default().absent_admin.as_secs(), 30 * 86_400);
     }
 
     fn values_ms(overrides: &str) -> [u128; 6] {

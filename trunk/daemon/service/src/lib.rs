@@ -19,11 +19,13 @@ pub use rhizome_node::methods::{reply, request, streams};
 use apps::Apps;
 use rhizome_api::ApiError;
 use rhizome_identity::IdentityId;
+use rhizome_node::peers::path_probe;
 use rhizome_node::{Features, IdentityHook, Node, PodOptions};
 
 /// Registers the API's state and methods, and the hook that moves grants with their documents.
 pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_protocol(methods::netcheck::PROBE_NAME, methods::netcheck::report_address);
+    features.add_protocol(path_probe::NAME, path_probe::answer);
     features.add_state(Apps::open(&options.dir));
     features.add_state(app_audit::AuditLog::new(&options.dir));
     features.add_state(consent::Consent::default());

@@ -19,6 +19,7 @@ mod peer_move;
 mod presence;
 mod process;
 mod reducer;
+mod replace;
 mod route;
 mod schema;
 mod settle;
@@ -61,6 +62,9 @@ pub(crate) fn register(features: &mut Features) {
         plain DeviceAway => device::away;
         plain DeviceKeep => device::keep;
         plain DeviceLost => device::lost;
+        plain DeviceReplace => replace::replace;
+        plain DevicePromote => device::promote;
+        plain DeviceCopied => device::copied;
         plain ClusterReform => cluster::reform;
         plain PeerAdd => peer::add;
         stream PeerMove => peer_move::run;
@@ -74,6 +78,7 @@ pub(crate) fn register(features: &mut Features) {
         bare AlarmList => alarm::list;
         plain AlarmExport => alarm::export;
         plain AlarmCheck => alarm::check;
+        plain AlarmDismiss => alarm::dismiss;
         plain AppGrant => app::grant;
         plain AppConnect => app::connect;
         bare AppList => app::list;

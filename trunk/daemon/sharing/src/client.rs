@@ -90,7 +90,7 @@ async fn dial(
     expect: Expect,
     addresses: &[String],
 ) -> Result<Link, ApiError> {
-    let dial = Dial::new(node, name, expect).with_key(*credential.secret());
+    let dial = Dial::new(node, name, expect).with_key(*credential.secret()).probed();
     dial.connect(addresses).await.map_err(|error| match error.0.first() {
         Some(ConnectError::UnknownName { address: at, .. }) => {
             let message = format!("the peer at {at} does not serve this space, or needs an update");

@@ -36,7 +36,7 @@ pub async fn alarms(caller: &Caller, space: &Identity) -> Result<Vec<Alarm>, Api
         space: Some(name.clone()),
         space_id: Some(space.id().to_string()),
         action: remedy.map(|remedy| match remedy {
-            Remedy::ListAlarms => advisor.remedy(Remedy::ListDevices),
+            Remedy::ListAlarms | Remedy::Dismiss => advisor.remedy(Remedy::ListDevices),
             other => advisor.remedy(other),
         }),
         ..alarm
@@ -213,7 +213,9 @@ impl<'a> Advisor<'a> {
             Remedy::Reform if self.health.is_owner() => self.command("reform"),
             // The owner's device may be on the voter's branch, and see no problem.
             Remedy::Reform => format!("ask an owner to run: {} --anyway", self.command("reform")),
-            Remedy::ListAlarms => format!("rhizome alarm list --space {}", self.space),
+            Remedy::ListAlarms | Remedy::Dismiss => {
+                format!("rhizome alarm list --space {}", self.space)
+            }
             Remedy::ListDevices => self.command("show"),
             Remedy::Rebuild => format!("rhizome snapshot verify --space {}", self.space),
         }

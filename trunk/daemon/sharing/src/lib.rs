@@ -9,6 +9,7 @@
 mod access;
 pub mod binding;
 mod client;
+mod copied;
 mod departed;
 mod diagnosis;
 mod folder;

@@ -60,6 +60,12 @@ impl SpaceLoss {
         })
     }
 
+    /// The lost devices and hosts, by their keys in the space.
+    #[must_use]
+    pub fn keys(&self) -> Vec<DeviceId> {
+        [self.devices.as_slice(), &self.hosts].concat()
+    }
+
     /// Whether an enrollment would only wait for lost devices. `backup` is the control log of the
     /// space's backup, if there is one.
     #[must_use]

@@ -291,7 +291,11 @@ impl SpacePlatform for Pod {
     }
 
     fn prepare<'a>(&'a self, of: &'a space::Membership) -> Pending<'a, ()> {
-        Box::pin(async { self.local(of).discard_unfinished_restore() })
+        Box::pin(async {
+            let membership = self.local(of);
+            membership.discard_unfinished_restore()?;
+            membership.replace_copied_key().await
+        })
     }
 
     fn save_folders<'a>(&'a self, of: &'a space::Membership) -> Pending<'a, ()> {

@@ -23,6 +23,9 @@ pub struct Alarm {
     pub devices: Vec<String>,
     /// Whether all of those devices have since been removed.
     pub removed: bool,
+    /// Whether the fork was repaired, so that the alarm is only a notice.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub repaired: bool,
     /// The name of the space, unless the alarm is about the identity.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub space: Option<String>,
@@ -32,6 +35,14 @@ pub struct Alarm {
     /// The next step for an unresolved alarm in a space: a command or a sentence.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub action: Option<String>,
+}
+
+/// Dismisses the notices about repaired forks. The evidence stays.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct DismissRequest {
+    /// An alarm id or id prefix. Defaults to all notices.
+    #[serde(default)]
+    pub id: Option<String>,
 }
 
 /// The kind of equivocation.

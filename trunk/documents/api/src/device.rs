@@ -163,6 +163,9 @@ pub enum PhoneLink {
 pub struct LinkAnswer {
     /// The new device.
     pub device: Device,
+    /// Absent devices of the same name or type, which the new one may replace. Namesakes are first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub may_replace: Vec<Device>,
 }
 
 /// Confirms the digits shown on the new device.
@@ -355,4 +358,67 @@ pub struct LostAnswer {
     /// Whether the removal is committed.
     #[serde(default)]
     pub committed: bool,
+}
+
+/// Removes a device or a lost cloud peer, and gives its roles to a successor.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct ReplaceRequest {
+    /// The old device's name, id or id prefix.
+    pub device: String,
+    /// The successor. Defaults to this device or, for a cloud peer, to the only other one.
+    #[serde(default)]
+    pub by: Option<String>,
+    /// The recovery kit's words or code, if this device lacks the authority to act alone.
+    #[serde(default)]
+    pub words: Option<Secret>,
+    /// The user has accepted the `risks`.
+    #[serde(default)]
+    pub accept_risks: bool,
+    /// The user gives up the `losses`.
+    #[serde(default)]
+    pub force: bool,
+    /// Report the effects without changing anything. The successor need not exist yet.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+/// The plan or result of a replacement.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct ReplaceAnswer {
+    /// The old device.
+    pub device: Device,
+    /// False for a dry run.
+    pub done: bool,
+    /// The planned or completed steps, one sentence each.
+    pub steps: Vec<String>,
+    /// What may be left out, because the old device cannot be asked. Needs `accept_risks`.
+    pub risks: Vec<String>,
+    /// Data that this device lacks, and the old one may be the last to store. Needs `force`, unless
+    /// it arrives first.
+    pub losses: Vec<String>,
+    /// Other warnings to review first.
+    pub cautions: Vec<String>,
+    /// The reason, if the recovery kit is required.
+    #[serde(default)]
+    pub needs_kit: Option<String>,
+    /// Whether the removal is committed.
+    pub committed: bool,
+    /// The steps after the removal that failed, each with its remedy.
+    pub unfinished: Vec<String>,
+}
+
+/// Makes this device an admin.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct PromoteRequest {
+    /// The recovery kit's words or code.
+    pub words: Secret,
+}
+
+/// Says why this pod's folder is a copy, and dismisses the warnings about that.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct CopiedRequest {
+    /// The original is still in use, so the next `device.join` gives this pod its own key.
+    /// Otherwise this is the only computer with its key.
+    #[serde(default)]
+    pub new_computer: bool,
 }

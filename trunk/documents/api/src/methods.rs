@@ -94,6 +94,15 @@ with_folder_rows! {
     /// Removes a device and rotates the keys. Supports a dry run.
     DeviceLost = "device.lost": device::LostRequest => device::LostAnswer
         { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Removes a device or lost cloud peer, and gives its roles to a successor. Supports a dry run.
+    DeviceReplace = "device.replace": device::ReplaceRequest => device::ReplaceAnswer
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Makes this device an admin, with the recovery kit.
+    DevicePromote = "device.promote": device::PromoteRequest => Empty
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Records whether a copied pod folder was restored, or is on a new computer.
+    DeviceCopied = "device.copied": device::CopiedRequest => Empty
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
 
     /// Recovers from a permanently lost quorum by replacing the voters. Supports a dry run.
     ClusterReform = "cluster.reform": cluster::ReformRequest => cluster::ReformAnswer
@@ -361,6 +370,9 @@ with_folder_rows! {
     /// Verifies an evidence file.
     AlarmCheck = "alarm.check": alarm::CheckRequest => alarm::CheckAnswer
         { apps: No, space: Named, lens: No, console: No, audit: No };
+    /// Dismisses the notices about repaired forks, on this device.
+    AlarmDismiss = "alarm.dismiss": alarm::DismissRequest => Empty
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
 
     /// Authorizes a web page or program and returns its token.
     AppGrant = "app.grant": app::GrantRequest => app::GrantAnswer

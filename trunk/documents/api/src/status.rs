@@ -308,6 +308,9 @@ pub struct Finding {
 }
 
 impl Finding {
+    /// The name of the check for a second computer that uses this device's key.
+    pub const SHARED_KEY: &str = "shared key";
+
     /// A failure of the check `what`, which needs the user's action.
     pub fn problem(what: &str, detail: String, action: impl Into<String>) -> Self {
         Self { level: FindingLevel::Problem, ..Self::warning(what, detail, action) }

@@ -343,7 +343,7 @@ pub(super) struct Conversation {
 impl Conversation {
     async fn open(node: &Node, asked: &str, kit: &RecoveryKit) -> Result<(Self, Found), ApiError> {
         let way = parse(asked)?;
-        let link = Dial::new(node, RECOVER_NAME, way.expect).connect(&way.addresses).await;
+        let link = Dial::new(node, RECOVER_NAME, way.expect).probed().connect(&way.addresses).await;
         let link = link.map_err(|error| match error.0.iter().any(ConnectError::is_response) {
             true => error.explain(way.unreachable()),
             false => error.explain(way.unreachable().hint(UNREACHABLE_HINT)),

@@ -108,17 +108,21 @@ pub async fn join(
         None => None,
     };
     let was = was.filter(|was| !was.name.is_empty());
-    let name = request.name.or_else(|| was.as_ref().map(|was| was.name.clone()));
+    // The original of a copied folder keeps the name.
+    let is_copy = earlier.as_ref().is_some_and(|it| relink::is_new_computer(it));
+    let name = request.name.or_else(|| Some(was.as_ref().filter(|_| !is_copy)?.name.clone()));
     let name = name.unwrap_or_else(platform::computer_name);
     let kind = request.kind.or(was.map(|was| was.kind));
     let kind = kind.map_or_else(device_kind::guessed, device_kind::from_api);
     let machine = Newcomer::new(clock::now_ms(), code, &keys, &name, kind, &clock::random())
         .map_err(|error| ApiError::from_error(Problem::INVALID, &error))?;
-    let brings = match earlier {
+    let brings = match &earlier {
         // Linked again, a removed device brings what it was given back: that was agreed to before.
-        Some(earlier) if !request.unasked || is_removed(&earlier).await => Some(earlier.id()),
+        Some(earlier) if !request.unasked || is_removed(earlier).await => Some(earlier.id()),
         _ => None,
     };
+    // It is closed and reopened if this pod gets new keys.
+    drop(earlier);
     run_newcomer(node, machine, Plan { at, brings }, events).await
 }
 
@@ -562,7 +566,7 @@ async fn dial(node: &Node, at: &[String]) -> Result<(Line, String), Vec<String>>
 
 async fn open_line(node: &Node, address: &str) -> Result<Line, Vec<String>> {
     let addresses = [address.to_owned()];
-    let link = Dial::new(node, LINK_NAME, Expect::Any).connect(&addresses).await;
+    let link = Dial::new(node, LINK_NAME, Expect::Any).probed().connect(&addresses).await;
     let describe = |error| format!("{address}: {error}");
     let link = link.map_err(|all| all.0.into_iter().map(describe).collect::<Vec<_>>())?;
     let opened = tokio::time::timeout(ADDRESS_STAGGER, link.open(LINK_STREAM)).await;

@@ -7,6 +7,9 @@
 //!
 //! A device may also be unknown: its identity came back from a copy that is older than it. Nobody
 //! removed it, so what it wrote is brought back without a question.
+//!
+//! A copied folder on a new computer gets its own keys in the same way. The original stays a
+//! member, so the changes under its key remain valid.
 
 use crate::linking::Linking;
 use rhizome_api::quarantine::AcceptRequest;
@@ -24,6 +27,7 @@ use rhizome_node::documents::quarantine::{self as kept, Entry, OPENED_MAX};
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::close::close_and_wait;
 use rhizome_node::identity::control::take_copied_records;
+use rhizome_node::identity::copied::CopyRecord;
 use rhizome_node::identity::rebuild::discard_index;
 use rhizome_replica::{Command, RevokeReason};
 use rhizome_schema::DocPath;
@@ -65,7 +69,13 @@ pub async fn may_join(node: &Node, id: &IdentityId, admitter: DeviceId) -> Resul
     let belongs = identity.handle.look(move |replica, _| {
         replica.control().state().is_live(&me) && replica.is_peer_ready(&admitter)
     });
-    if belongs.await.unwrap_or_default() { Err(linked()) } else { Ok(()) }
+    let belongs = belongs.await.unwrap_or_default() && !is_new_computer(&identity);
+    if belongs { Err(linked()) } else { Ok(()) }
+}
+
+/// Whether the user said that this pod shares its key with another computer, and needs its own.
+pub(super) fn is_new_computer(identity: &Identity) -> bool {
+    CopyRecord::of(&identity.home).original() == Some(identity.handle.device())
 }
 
 /// Why a cloud peer does not join whom it hosts.
@@ -102,7 +112,7 @@ pub async fn renew(
     let identity = node.open(home)?;
     let belongs = theirs.state().is_live(&earlier);
     let can_follow = identity.handle.look(move |replica, _| replica.can_follow(&theirs)).await?;
-    if belongs && can_follow {
+    if belongs && can_follow && !is_new_computer(&identity) {
         // It may not know the other one, which was restored from a backup: now it dials that.
         hear(&identity, records).await;
         identity.wake.notify_one();
@@ -129,7 +139,9 @@ pub async fn renew(
     // Whoever is interrupted here is the removed device still, and begins again.
     block_in_place(|| discard_index(&identity))?;
     home.write_note(EARLIER_NOTE, &*former.to_bytes())?;
+    let me = keys.device_id();
     home.write_keys(&KeyFile { device: keys, ..home.keys()? })?;
+    CopyRecord::change(home, |record| record.note_sole_user(me, clock::now_ms()))?;
     Ok(())
 }
 
@@ -143,7 +155,8 @@ async fn hear(identity: &Identity, records: &[ByteBuf]) {
 /// Brings back what this device wrote as the one that it was before, unless somebody removed that.
 pub async fn bring_along(node: &Node, identity: &Arc<Identity>) {
     let Some(earlier) = earlier_keys(&identity.home) else { return };
-    if super::earlier_data::brings(identity) {
+    let is_original = CopyRecord::of(&identity.home).original() == Some(earlier.device_id());
+    if is_original || super::earlier_data::brings(identity) {
         return;
     }
     let _alone = node.state::<Linking>().bringing_along.lock().await;

@@ -5,7 +5,8 @@ use crate::identity::Identity;
 use crate::identity::facts::{Facts, Member};
 use data_encoding::HEXLOWER;
 use rhizome_api::alarm::{Alarm, LieKind};
-use rhizome_home::clock;
+use rhizome_api::status::Finding;
+use rhizome_home::{HomeError, clock};
 use rhizome_identity::DeviceId;
 use rhizome_replica::{Alarm as Unproven, Evidence, Lie};
 use std::collections::BTreeSet;
@@ -14,8 +15,10 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 const ID_CHARS: usize = 16;
 
-/// How long equivocation is reported. A device that was restored from an old copy has recovered by
-/// then, and stays linked.
+/// The file with the ids of the dismissed alarms, one per line.
+const DISMISSED_NOTE: &str = "dismissed-alarms";
+
+/// How long a repaired fork is reported, unless the user dismisses it.
 const REPORTED_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 
 /// What the user should do about an alarm.
@@ -29,6 +32,8 @@ pub enum Remedy {
     ListDevices,
     /// Rebuild the index.
     Rebuild,
+    /// Dismiss the notice about a repaired fork, if the device was restored from a copy.
+    Dismiss,
 }
 
 /// Why a reform should not run.
@@ -51,7 +56,7 @@ pub fn alarms(identity: &Identity, facts: &Facts) -> Vec<(Alarm, Option<Remedy>)
         // The first is the one to remove next.
         liars.sort_by_key(|id| (is_removed(id), *id == facts.me));
         let at_ms = kept.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis();
-        let alarm = Alarm {
+        let mut alarm = Alarm {
             id: alarm_id(&evidence),
             at_ms: u64::try_from(at_ms).unwrap_or(u64::MAX),
             lie: lie_kind(&evidence),
@@ -59,8 +64,11 @@ pub fn alarms(identity: &Identity, facts: &Facts) -> Vec<(Alarm, Option<Remedy>)
             devices: liars.iter().map(|id| facts.name(id)).collect(),
             ..Alarm::default()
         };
-        let remedy = remedy(identity, facts, &evidence, alarm.at_ms).filter(|_| !alarm.removed);
-        (alarm, remedy)
+        let remedy = remedy(identity, facts, &evidence).filter(|_| !alarm.removed);
+        alarm.repaired = remedy == Some(Remedy::Dismiss);
+        let is_old = alarm.at_ms <= clock::now_ms().saturating_sub(REPORTED_MS);
+        let is_over = alarm.repaired && (is_old || dismissed(identity).contains(&alarm.id));
+        (alarm, remedy.filter(|_| !is_over))
     };
     identity.home.evidence().into_iter().map(describe).collect()
 }
@@ -69,6 +77,7 @@ pub fn alarms(identity: &Identity, facts: &Facts) -> Vec<(Alarm, Option<Remedy>)
 #[must_use]
 pub fn worst_alarm(identity: &Identity, facts: &Facts) -> Option<(String, Remedy)> {
     let open = alarms(identity, facts).into_iter().filter_map(|(it, remedy)| Some((it, remedy?)));
+    let open = open.filter(|(alarm, _)| !alarm.repaired);
     let Some((alarm, remedy)) = open.min_by_key(|(_, remedy)| *remedy != Remedy::Reform) else {
         return unproven_alarm(identity);
     };
@@ -82,6 +91,35 @@ pub fn worst_alarm(identity: &Identity, facts: &Facts) -> Option<(String, Remedy
     };
     let who = alarm.devices.join(" and ");
     Some((format!("{who} {what}: it was rolled back to an earlier copy, {why}"), remedy))
+}
+
+/// The notice about the repaired forks that the user has not dismissed.
+#[must_use]
+pub fn repaired_notice(identity: &Identity, facts: &Facts) -> Option<Finding> {
+    let open = alarms(identity, facts).into_iter().filter(|(_, it)| *it == Some(Remedy::Dismiss));
+    let names = BTreeSet::from_iter(open.flat_map(|(alarm, _)| alarm.devices));
+    let who = Vec::from_iter(names).join(" and ");
+    let detail = format!(
+        "{who} wrote from an earlier copy of its files, and the history was repaired. Unless it \
+         was restored from a backup, see rhizome alarm list"
+    );
+    (!who.is_empty()).then(|| Finding::warning("rollback", detail, "rhizome alarm dismiss --all"))
+}
+
+/// Ends the notice about a repaired fork.
+///
+/// # Errors
+///
+/// Fails if the choice cannot be saved.
+pub fn dismiss(identity: &Identity, id: String) -> Result<(), HomeError> {
+    let mut ids = dismissed(identity);
+    ids.insert(id);
+    identity.home.write_note(DISMISSED_NOTE, Vec::from_iter(ids).join("\n").as_bytes())
+}
+
+fn dismissed(identity: &Identity) -> BTreeSet<String> {
+    let note = identity.home.note(DISMISSED_NOTE).unwrap_or_default();
+    String::from_utf8_lossy(&note).lines().map(str::to_owned).collect()
 }
 
 /// Whether the order has a proven fork that only a reform ends.
@@ -126,7 +164,7 @@ pub fn lie_kind(evidence: &Evidence) -> LieKind {
     }
 }
 
-fn remedy(identity: &Identity, facts: &Facts, evidence: &Evidence, at_ms: u64) -> Option<Remedy> {
+fn remedy(identity: &Identity, facts: &Facts, evidence: &Evidence) -> Option<Remedy> {
     let is_host = |id: &DeviceId| facts.members.get(id).is_some_and(|it| it.live && !it.trusted);
     // If a device of an identity signed both orders, the user must first decide whether it stays.
     let needs_only_reform = identity.is_space() || evidence.liars().iter().all(is_host);
@@ -135,7 +173,8 @@ fn remedy(identity: &Identity, facts: &Facts, evidence: &Evidence, at_ms: u64) -
             (forked >= facts.reformed_generation).then_some(Remedy::Reform)
         }
         Some(forked) if forked == facts.status.generation => Some(Remedy::ListAlarms),
-        _ => (at_ms > clock::now_ms().saturating_sub(REPORTED_MS)).then_some(Remedy::ListAlarms),
+        // The order picks one branch of a log, and a later generation replaces a forked order.
+        _ => Some(Remedy::Dismiss),
     }
 }
 

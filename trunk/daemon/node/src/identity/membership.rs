@@ -74,10 +74,11 @@ pub async fn only_others_may(identity: &Identity, facts: &Facts) -> Result<ApiEr
     let error =
         ApiError::new(Problem::NOT_PERMITTED, "this device is not an admin of the identity");
     Ok(error.hint(match names.is_empty() {
-        true => {
-            "no admin remains; create one with the kit: rhizome --dir NEW recovery restore".into()
-        }
-        false => format!("run this command on {}", names.join(" or ")),
+        true => "no admin remains; create one with the kit: rhizome device promote".into(),
+        false => format!(
+            "run this command on {}, or use the recovery kit: rhizome device promote",
+            names.join(" or ")
+        ),
     }))
 }
 

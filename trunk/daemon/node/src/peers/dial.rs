@@ -7,8 +7,8 @@
 use crate::Node;
 use crate::identity::Identity;
 use crate::peers::dialer::{Dial, DialError};
-use crate::peers::last_seen::Missed;
-use crate::peers::{punch, session};
+use crate::peers::last_seen::{Instead, Missed};
+use crate::peers::{punch, session, successor};
 use crate::timing::Backoff;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use rhizome_channel::server_name;
@@ -145,6 +145,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
     let mut dialled: BTreeMap<DeviceId, Dialled> = BTreeMap::new();
     let (mut dials, mut sessions) = (JoinSet::new(), FuturesUnordered::new());
     let (mut is_fresh, mut heard_removed, mut generation) = (true, None, None);
+    let mut meeting = JoinSet::new();
     loop {
         if identity.handle.ask.is_closed() || node.is_stopping() {
             return;
@@ -190,7 +191,7 @@ pub async fn keep_connected(node: Node, identity: Arc<Identity>) {
                     }
                     Err(missed) => {
                         pause.failed(now, pause_max(&identity, device).await);
-                        note_missed(&node, &identity, device, missed);
+                        note_missed(&node, &identity, (device, missed), &mut meeting);
                     }
                 }
             }
@@ -237,8 +238,17 @@ async fn note_closed(
 }
 
 /// Records a failed dial. A new kind of failure in a space can mean that the space has moved.
-fn note_missed(node: &Node, identity: &Arc<Identity>, device: DeviceId, missed: Missed) {
+fn note_missed(
+    node: &Node,
+    identity: &Arc<Identity>,
+    (device, missed): (DeviceId, Missed),
+    meeting: &mut JoinSet<Option<()>>,
+) {
     let instead = missed.instead;
+    meeting.try_join_next();
+    if instead == Instead::Renewed && meeting.is_empty() {
+        meeting.spawn(successor::meet(node.clone(), Arc::clone(identity), device));
+    }
     let before = identity.missed().insert(device, missed);
     if identity.is_space() && before.is_none_or(|before| before.instead != instead) {
         node.hooks().for_each(|hook| hook.space_changed(node, identity));
@@ -247,7 +257,7 @@ fn note_missed(node: &Node, identity: &Arc<Identity>, device: DeviceId, missed: 
 
 /// Runs the session of a dialled connection. A tunnel is replaced as soon as UDP works.
 /// Returns the peer if the connection closed normally.
-async fn serve(node: Node, identity: Arc<Identity>, link: Link) -> Option<DeviceId> {
+pub(super) async fn serve(node: Node, identity: Arc<Identity>, link: Link) -> Option<DeviceId> {
     let (tasks, weak) = (node.tasks(), Arc::downgrade(&identity));
     let session = tasks.spawn(session::serve(node.clone(), identity, link.clone(), true));
     if *link.carrier() != Carrier::Udp {
@@ -269,7 +279,7 @@ async fn return_to_udp(node: &Node, identity: &Weak<Identity>, tunnel: &Link) ->
     loop {
         tokio::time::sleep(jittered(backoff.step())).await;
         let addresses = addresses_known(&*identity.upgrade()?, &device);
-        if let Ok(link) = dial.udp(&addresses).await {
+        if let Some(link) = dial.working_udp(&addresses).await {
             node.tasks().spawn(session::serve(node.clone(), identity.upgrade()?, link, true));
             return Some(());
         }
@@ -375,7 +385,7 @@ async fn dial(
     addresses: Vec<String>,
 ) -> Result<Link, Missed> {
     let keys = identity.home.keys().map_err(|_| Missed::nowhere())?;
-    let (id, name) = (identity.id(), server_name(&identity.id()));
+    let name = server_name(&identity.id());
     let dial = Dial::new(node, &name, Expect::Key(device)).with_key(*keys.device.signing.secret());
     let punch_later = || async {
         tokio::time::sleep(PUNCH_PAUSE + 4 * turn(identity, &device)).await;
@@ -387,8 +397,12 @@ async fn dial(
             link => link,
         }
     };
+    // The same path would pass the handshake again, and may again carry nothing.
+    let has_stalled = identity.link(&device).is_some_and(|link| link.is_stalled());
     let outcome = tokio::select! {
-        outcome = dial_as(node, &id, &keys.device, device, addresses) => outcome,
+        outcome = connect(if has_stalled { dial.probed() } else { dial }, device, &addresses) => {
+            outcome
+        }
         Some(link) = punched => Ok(link),
     };
     match outcome {
@@ -407,7 +421,15 @@ pub async fn dial_as(
 ) -> Result<Link, Missed> {
     let name = server_name(identity);
     let dial = Dial::new(node, &name, Expect::Key(device)).with_key(*keys.signing.secret());
-    dial.connect(&addresses).await.map_err(|DialError(errors)| {
+    connect(dial, device, &addresses).await
+}
+
+async fn connect<'a>(
+    dial: Dial<'a>,
+    device: DeviceId,
+    addresses: &'a [String],
+) -> Result<Link, Missed> {
+    dial.connect(addresses).await.map_err(|DialError(errors)| {
         for error in &errors {
             tracing::debug!(peer = %device.short(), %error, "cannot reach a device");
         }

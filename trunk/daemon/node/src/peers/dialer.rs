@@ -3,6 +3,7 @@
 //! Sync, linking, hosting, spaces and recovery all dial through [`Dial`].
 
 use crate::Node;
+use crate::peers::path_probe;
 use futures_util::future::{BoxFuture, join_all};
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use rhizome_api::ApiError;
@@ -131,19 +132,27 @@ pub struct Dial<'a> {
     name: &'a str,
     expect: Expect,
     seed: Option<[u8; 32]>,
+    is_probed: bool,
 }
 
 impl<'a> Dial<'a> {
     /// Dials the TLS server name `name` with a fresh key, which links no two connections.
     #[must_use]
     pub const fn new(node: &'a Node, name: &'a str, expect: Expect) -> Self {
-        Self { node, name, expect, seed: None }
+        Self { node, name, expect, seed: None, is_probed: false }
     }
 
     /// Authenticates with this secret key instead.
     #[must_use]
     pub const fn with_key(self, seed: [u8; 32]) -> Self {
         Self { seed: Some(seed), ..self }
+    }
+
+    /// Prefers a WebSocket to a UDP path that passes only the handshake. This costs a probe, so it
+    /// is for rare connections and for paths that have stalled.
+    #[must_use]
+    pub const fn probed(self) -> Self {
+        Self { is_probed: true, ..self }
     }
 
     /// Returns the first connection to any of `addresses`. Malformed addresses are skipped.
@@ -167,7 +176,7 @@ impl<'a> Dial<'a> {
     ///
     /// Fails if the peer is unreachable, does not serve the name, or has another key.
     pub fn over(self, route: Route) -> BoxFuture<'a, Result<Link, ConnectError>> {
-        let Self { node, name, expect, seed } = self;
+        let Self { node, name, expect, seed, .. } = self;
         let (endpoint, seed) = (node.endpoint(), seed.unwrap_or_else(clock::random));
         Box::pin(async move {
             match route {
@@ -178,8 +187,10 @@ impl<'a> Dial<'a> {
     }
 
     async fn udp_then_tunnels(self, addresses: &[String]) -> Result<Link, Vec<ConnectError>> {
-        let mut udp = pin!(self.udp(addresses));
-        let mut tunnels = pin!(self.race(Route::tunnels(self.node, addresses), Vec::new()));
+        let tunnels = Route::tunnels(self.node, addresses);
+        let is_probed = self.is_probed && !tunnels.is_empty();
+        let mut udp = pin!(Self { is_probed, ..self }.udp(addresses));
+        let mut tunnels = pin!(self.race(tunnels, Vec::new()));
         let (udp_errors, tunnel_errors) = match timeout(UDP_HEAD_START, &mut udp).await {
             Ok(Ok(link)) => return Ok(link),
             Ok(Err(errors)) if errors.iter().any(ConnectError::is_response) => return Err(errors),
@@ -202,17 +213,46 @@ impl<'a> Dial<'a> {
         self.race(routes, errors).await
     }
 
+    /// Connects over a UDP route that carries data, if there is one.
+    pub(super) async fn working_udp(self, addresses: &[String]) -> Option<Link> {
+        let probe = |route: Route| async move {
+            path_probe::carries(self.node, &route).await.ok()?.then_some(route)
+        };
+        let (routes, _) = Route::udp(addresses).await;
+        let routes = routes.into_iter().filter(|_| !self.is_isolated());
+        let mut probes: FuturesUnordered<_> = routes.map(probe).collect();
+        while let Some(probed) = probes.next().await {
+            if let Some(route) = probed
+                && let Ok(link) = self.over(route).await
+            {
+                return Some(link);
+            }
+        }
+        None
+    }
+
+    fn is_isolated(self) -> bool {
+        self.node.dir().join(ISOLATED_FILE).exists()
+    }
+
     /// Starts the routes in quick succession, so that an unresponsive one delays no other.
     async fn race(
         self,
         routes: Vec<Route>,
         mut errors: Vec<ConnectError>,
     ) -> Result<Link, Vec<ConnectError>> {
-        if self.node.dir().join(ISOLATED_FILE).exists() {
+        if self.is_isolated() {
             return Err(errors);
         }
         let attempt = |delay: Duration, route: Route| async move {
             sleep(delay).await;
+            // A probe that times out has given the WebSocket its chance. UDP may only be slow.
+            if self.is_probed
+                && matches!(route, Route::Udp(_))
+                && let Err(error) = path_probe::carries(self.node, &route).await
+            {
+                return (Err(error), route);
+            }
             (self.over(route.clone()).await, route)
         };
         let mut attempts: FuturesUnordered<_> =

@@ -158,9 +158,9 @@ pub async fn serve(node: Node, identity: Arc<Identity>, link: Link, dialled: boo
     let connection = register(&identity, device, line.clone());
     let _metered = Metered::start(&node, &identity, (device, connection), line);
     tasks.spawn(tell_addresses(node.clone(), Arc::clone(&identity), link.clone()));
+    let watch = tasks.spawn(dial::watch(Arc::downgrade(&identity), link.clone()));
     let mut session = !dialled || open_session(&node, &identity, &link, connection).await;
     let stranger = tasks.spawn(part_from_stranger(Arc::clone(&identity), device, connection));
-    let watch = tasks.spawn(dial::watch(Arc::downgrade(&identity), link.clone()));
     let mut standing = Standing { connection, live: false };
     let [mut hearing, mut blocks, mut reach, mut present] = [(); 4].map(|()| tasks.spawn(async {}));
     let relay = tasks.spawn(presence::write(Arc::clone(&identity), link.clone()));
@@ -367,6 +367,9 @@ pub async fn takes(
         && is_live(identity, device).await
     {
         crate::file_cache::repairs::note_request(identity, device, parts);
+    }
+    if let Message::Run { run } = message {
+        crate::identity::copied::inspect(identity, run).await;
     }
     if Box::pin(crate::file_cache::supply::intercept(identity, device, message)).await {
         return false;

@@ -1,13 +1,15 @@
 //! Devices that lied: what proves it, for the person and for whoever is shown it.
 
-use rhizome_api::alarm::{CheckAnswer, CheckRequest, ExportAnswer, ExportRequest, ListAnswer};
-use rhizome_api::{ApiError, Problem};
+use rhizome_api::alarm::{
+    CheckAnswer, CheckRequest, DismissRequest, ExportAnswer, ExportRequest, ListAnswer,
+};
+use rhizome_api::{ApiError, Empty, Problem};
 use rhizome_home::atomic_file::Draft;
 use rhizome_identity::DeviceId;
 use rhizome_node::Caller;
 use rhizome_node::holdings::Holding;
 use rhizome_node::identity::Identity;
-use rhizome_node::identity::diagnosis::{alarm_id, alarms, lie_kind};
+use rhizome_node::identity::diagnosis::{self, alarm_id, alarms, lie_kind};
 use rhizome_node::identity::facts::Facts;
 use rhizome_replica::{Evidence, MESSAGE_BYTES_MAX};
 use std::io::{ErrorKind, Read, Write};
@@ -32,8 +34,34 @@ pub async fn list(caller: &Caller) -> Result<ListAnswer, ApiError> {
     Ok(ListAnswer { alarms: all })
 }
 
+/// Dismisses the notices about repaired forks.
+pub async fn dismiss(caller: &Caller, request: DismissRequest) -> Result<Empty, ApiError> {
+    let wanted = request.id.map(|id| id.trim().to_lowercase());
+    let mut found = Vec::new();
+    for replica in replicas(caller).await? {
+        for (alarm, remedy) in alarms(&replica, &Facts::of(&replica).await?) {
+            let is_named = |id: &String| !id.is_empty() && alarm.id.starts_with(id);
+            if wanted.as_ref().map_or(alarm.repaired, is_named) {
+                found.push((Arc::clone(&replica), remedy.is_some() && !alarm.repaired, alarm.id));
+            }
+        }
+    }
+    if let Some(wanted) = wanted.filter(|_| found.len() != 1) {
+        let message = format!("{} alarms match `{wanted}`", found.len());
+        return Err(ApiError::new(Problem::UNKNOWN_NAME, message).hint("rhizome alarm list"));
+    }
+    for (replica, is_open, id) in found {
+        if is_open {
+            let message = format!("cannot dismiss alarm {id}: the fork is not repaired");
+            return Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome status"));
+        }
+        diagnosis::dismiss(&replica, id)?;
+    }
+    Ok(Empty {})
+}
+
 /// The replicas that a request covers. Status reports spaces that do not open.
-async fn replicas(caller: &Caller) -> Result<Vec<Arc<Identity>>, ApiError> {
+pub(super) async fn replicas(caller: &Caller) -> Result<Vec<Arc<Identity>>, ApiError> {
     let mut all = vec![caller.identity()?];
     if !all[0].is_space() && caller.grant().is_none() {
         let holdings = caller.node().holdings(&all[0]).await;

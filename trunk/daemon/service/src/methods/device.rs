@@ -2,16 +2,17 @@
 
 use crate::methods::alarm::confirmed_two_orders;
 use rhizome_api::device::{
-    AwayAnswer, AwayRequest, Device, KeepAnswer, KeepRequest, ListAnswer, LostAnswer, LostRequest,
-    RenameAnswer, RenameRequest,
+    AwayAnswer, AwayRequest, CopiedRequest, Device, KeepAnswer, KeepRequest, ListAnswer,
+    LostAnswer, LostRequest, PromoteRequest, RenameAnswer, RenameRequest,
 };
-use rhizome_api::{ApiError, Problem, word};
+use rhizome_api::{ApiError, Empty, Problem, word};
+use rhizome_home::clock;
 use rhizome_identity::{ControlBody, ControlRecord, DeviceId, DeviceKind, EpochId};
 use rhizome_node::Caller;
 use rhizome_node::Node;
 use rhizome_node::documents::totals::Totals;
 use rhizome_node::file_cache::{self, Lease};
-use rhizome_node::identity::Identity;
+use rhizome_node::identity::copied::CopyRecord;
 use rhizome_node::identity::device::checked_name;
 use rhizome_node::identity::facts::{Facts, Member};
 use rhizome_node::identity::handle::AskError;
@@ -19,6 +20,7 @@ use rhizome_node::identity::membership::{
     SUCCEEDS, may_reform_alone, may_remove_alone, only_others_may, parse_kit, reform_by_kit,
     remove_by_kit,
 };
+use rhizome_node::identity::{Identity, admins};
 use rhizome_node::order::voters::{plan_own_voters, plan_voters};
 use rhizome_replica::{Access, Command, CommandError, ReformPlan, Replica, RevokeReason};
 use std::collections::BTreeSet;
@@ -107,6 +109,28 @@ pub async fn away(caller: &Caller, request: AwayRequest) -> Result<AwayAnswer, A
     Ok(AwayAnswer { device: shown(&Facts::of(&identity).await?, &id) })
 }
 
+/// Makes this device an admin, with the recovery kit.
+pub async fn promote(caller: &Caller, request: PromoteRequest) -> Result<Empty, ApiError> {
+    let (identity, kit) = (caller.identity()?, parse_kit(&request.words)?);
+    admins::promote(&identity, identity.handle.device(), Some(kit)).await?;
+    plan_voters(&identity).await;
+    Ok(Empty {})
+}
+
+/// Records why this pod's folder is a copy.
+pub async fn copied(caller: &Caller, request: CopiedRequest) -> Result<Empty, ApiError> {
+    let identity = caller.identity()?;
+    let me = identity.handle.device();
+    if request.new_computer {
+        CopyRecord::change(&identity.home, |record| record.note_original(me))?;
+        return Ok(Empty {});
+    }
+    for replica in super::alarm::replicas(caller).await? {
+        CopyRecord::change(&replica.home, |record| record.note_sole_user(me, clock::now_ms()))?;
+    }
+    Ok(Empty {})
+}
+
 fn shown(facts: &Facts, id: &DeviceId) -> Device {
     facts.members.get(id).map(|member| facts.device(member)).unwrap_or_default()
 }
@@ -136,6 +160,7 @@ pub async fn lost(caller: &Caller, request: LostRequest) -> Result<LostAnswer, A
     let mut steps = steps(&device, &facts);
     steps.extend(steps_here(&identity, member.id, reform.is_some()).await?);
     let mut cautions = cautions(&identity, &facts, &member).await?;
+    cautions.extend(data_cautions(&identity, &facts, &member).await);
     cautions.extend(waits_for_voters(&facts, &member).filter(|_| reform.is_none()));
     cautions.extend(may_stay_in_others(node, &identity, &member).await);
     cautions.extend(super::peer::left_on(node, &identity, &member).await);
@@ -296,7 +321,7 @@ async fn takes_history_along(identity: &Identity, leaving: DeviceId) -> Result<b
 
 /// What goes with a device, and what a thief may have done with it to outlast its removal: let
 /// another one in, or hand its name to an honest one.
-async fn cautions(
+pub(super) async fn cautions(
     identity: &Identity,
     facts: &Facts,
     leaving: &Member,
@@ -334,7 +359,14 @@ async fn cautions(
         ));
     }
     cautions.extend(may_be_cut_off(facts, leaving));
-    cautions.extend(block_in_place(|| may_have_attachments(identity, facts, leaving)));
+    Ok(cautions)
+}
+
+/// The data that may exist only on a device.
+async fn data_cautions(identity: &Identity, facts: &Facts, leaving: &Member) -> Vec<String> {
+    let (id, name) = (leaving.id, &leaving.name);
+    let mut cautions =
+        Vec::from_iter(block_in_place(|| may_have_attachments(identity, facts, leaving)));
     cautions.extend(file_cache::removal_caution(identity, id).await.unwrap_or_else(|error| {
         Some(format!("cannot check which synced files only {name} stores: {}", error.message))
     }));
@@ -344,11 +376,15 @@ async fn cautions(
              have the only copy"
         ));
     }
-    Ok(cautions)
+    cautions
 }
 
 /// A computer is another device in each identity, and nothing says that they are one.
-async fn may_stay_in_others(node: &Node, identity: &Identity, leaving: &Member) -> Option<String> {
+pub(super) async fn may_stay_in_others(
+    node: &Node,
+    identity: &Identity,
+    leaving: &Member,
+) -> Option<String> {
     let others = rhizome_node::names::others_with_devices(node, identity).await.ok()?;
     let first = word(others.first().filter(|_| leaving.trusted)?);
     let (this, others) = (identity.home.meta().ok()?.name, others.join(" or "));
@@ -371,8 +407,9 @@ fn may_have_attachments(identity: &Identity, facts: &Facts, leaving: &Member) ->
 /// Devices hear where a cloud peer is from each other, and from no cloud peer: those that met only
 /// at the one that leaves know no other.
 fn may_be_cut_off(facts: &Facts, leaving: &Member) -> Option<String> {
-    let stays =
-        facts.others().find(|one| !leaving.trusted && !one.trusted && one.id != leaving.id)?;
+    // Devices find a successor at the same address by themselves.
+    let is_cut = !leaving.trusted && facts.successor(leaving).is_none();
+    let stays = facts.others().find(|one| is_cut && !one.trusted && one.id != leaving.id)?;
     let pods =
         facts.others().filter(|one| one.trusted && one.kind != rhizome_api::DeviceKind::Browser);
     let unmet = pods.filter(|one| !facts.is_connected(&one.id));
@@ -383,7 +420,7 @@ fn may_be_cut_off(facts: &Facts, leaving: &Member) -> Option<String> {
 }
 
 /// A voter that is out of reach does not even help to confirm that it is gone.
-fn waits_for_voters(facts: &Facts, leaving: &Member) -> Option<String> {
+pub(super) fn waits_for_voters(facts: &Facts, leaving: &Member) -> Option<String> {
     let away = facts.voters_away().filter(|one| **one != leaving.id);
     let away: Vec<String> = away.map(|one| facts.name(one)).collect();
     let (names, until) = (away.join(", "), "no change, including this removal, is confirmed until");

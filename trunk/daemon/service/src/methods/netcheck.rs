@@ -11,6 +11,7 @@ use rhizome_home::addresses_of;
 use rhizome_net::{ConnectError, Expect, Incoming, LinkError};
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::peers::dialer::{Dial, Route};
+use rhizome_node::peers::path_probe;
 use rhizome_node::{Caller, Node};
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -76,6 +77,16 @@ async fn probe_peer(node: &Node, peer: String, addresses: Vec<String>) -> Vec<Ne
 
 async fn probe_route(node: &Node, route: Route, mut probe: NetProbe) -> NetProbe {
     (probe.address, probe.websocket) = (route.to_string(), matches!(route, Route::Tunnel(_)));
+    let (mut probe, carries) = tokio::join!(handshake(node, &route, probe), async {
+        matches!(route, Route::Tunnel(_)) || path_probe::carries(node, &route).await.unwrap_or(true)
+    });
+    if !carries && probe.error.is_none() {
+        probe.error = Some("the handshake succeeds, but data does not get through".to_owned());
+    }
+    probe
+}
+
+async fn handshake(node: &Node, route: &Route, mut probe: NetProbe) -> NetProbe {
     let dial = |name| Dial::new(node, name, Expect::Any).over(route.clone());
     let connected = match dial(PROBE_NAME).await {
         // An older pod. All versions serve linking.

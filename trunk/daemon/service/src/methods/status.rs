@@ -127,6 +127,7 @@ async fn status_of(
     answer.warnings.extend(warnings::recovery(caller.node(), &identity, &facts).await);
     answer.warnings.extend(clocks::warnings(&identity, &facts).await);
     answer.warnings.extend(rollback::copy_warning(&facts));
+    answer.warnings.extend(rollback::copy_question(&identity, &facts, &answer));
     Ok((answer, risks))
 }
 
@@ -533,7 +534,7 @@ fn trouble(identity: &Identity, facts: &Facts, free_bytes: Option<u64>) -> Optio
     let (reason, remedy) = worst_alarm(identity, facts)?;
     let action = match remedy {
         Remedy::Reform => "rhizome cluster reform",
-        Remedy::ListAlarms => "rhizome alarm list",
+        Remedy::ListAlarms | Remedy::Dismiss => "rhizome alarm list",
         Remedy::ListDevices => "rhizome device list",
         Remedy::Rebuild => "rhizome doctor --rebuild",
     };

@@ -4,7 +4,7 @@ use super::files::with_risks;
 use super::verdict::{Evidence, alarm, only_in_browsers, safe, verdict, waiting};
 use super::{Risk, Safety};
 use crate::device::Device;
-use crate::status::{StateWord, StatusAnswer};
+use crate::status::{Finding, StateWord, StatusAnswer};
 use crate::{DeviceKind, format};
 
 /// A copy that was heard of within this time needs no word about it.
@@ -23,7 +23,7 @@ pub fn of_pod(status: &StatusAnswer, risks: Vec<Risk>) -> Safety {
         own: own(status),
         holdings: &status.holdings,
         warnings: &status.warnings,
-        recovery: kit_in_doubt(status).or_else(|| copy_unseen(status)),
+        recovery: key_shared(status).or_else(|| kit_in_doubt(status).or(copy_unseen(status))),
         otherwise: safe("confirmed", &safe_sentence(status)),
     };
     with_risks(verdict(evidence), risks)
@@ -95,6 +95,12 @@ fn doubt(status: &StatusAnswer) -> Option<Safety> {
 /// The other devices except browsers.
 fn lasting(status: &StatusAnswer) -> impl Iterator<Item = &Device> {
     status.devices.iter().filter(|device| !device.this && device.kind != DeviceKind::Browser)
+}
+
+/// Peers cannot tell the two computers apart, so their acknowledgements prove little.
+fn key_shared(status: &StatusAnswer) -> Option<Safety> {
+    let is_shared = status.warnings.iter().any(|warning| warning.what == Finding::SHARED_KEY);
+    is_shared.then(|| waiting("shared-key", "Saved here; another computer uses this device's key."))
 }
 
 /// The recovery words may be lost with this device, and nothing else opens the copies.

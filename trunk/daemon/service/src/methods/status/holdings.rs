@@ -37,6 +37,7 @@ impl Report {
                 let voided = rollback::voided(identity, "quarantine").await;
                 let unchecked = |error: ApiError| Some(warnings::unchecked("quarantine", &error));
                 report.findings.extend(voided.unwrap_or_else(unchecked));
+                report.findings.extend(rollback::notices(identity, facts).await);
             } else if let Some(replica) = holding.replica() {
                 let findings = examine(replica, &mut status, facts).await.unwrap_or_else(|error| {
                     let detail = format!("not checked: {}", with_causes(&error));
@@ -150,6 +151,7 @@ async fn examine(
             "rhizome log verify",
         ));
     }
+    findings.extend(rollback::notices(replica, &facts).await);
     findings.extend(single_copy(status, &facts, person));
     Ok(findings)
 }

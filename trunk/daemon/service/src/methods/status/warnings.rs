@@ -3,6 +3,7 @@
 use super::counted;
 use rhizome_api::ApiError;
 use rhizome_api::status::Finding;
+use rhizome_node::identity::admins;
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::snapshot::health;
 use rhizome_node::{Identity, Node, checkpoint_sync, limits};
@@ -11,17 +12,34 @@ use rhizome_request::api_error::command_for;
 /// The name of the conflict check.
 pub const CONFLICTS: &str = "conflicts";
 
-/// Warnings about backups, checkpoints and limits.
+/// Warnings about backups, checkpoints, admins and limits.
 pub async fn recovery(node: &Node, identity: &Identity, facts: &Facts) -> Vec<Finding> {
     let checkpoints = health::warnings(identity, facts).await;
     let checkpoints = checkpoints.unwrap_or_else(|error| vec![unchecked("checkpoint", &error)]);
+    let admins = absent_admins(identity, facts).await;
     node.hooks()
         .flat_map(|hook| hook.warnings(node, identity))
         .chain(checkpoints)
+        .chain(admins)
         .chain(checkpoint_sync::notice(identity))
         .chain(limits::warnings(node, identity, facts))
         .chain(limits::host_warning(node))
         .collect()
+}
+
+async fn absent_admins(identity: &Identity, facts: &Facts) -> Option<Finding> {
+    let admins = admins::all_absent(identity, facts).await.ok()??;
+    let names = Vec::from_iter(admins.iter().map(|admin| facts.name(admin))).join(" or ");
+    let promote = "rhizome device promote, which needs the recovery words";
+    let (what, action) = match admins.is_empty() {
+        true => ("this identity has no admin", promote.to_owned()),
+        false => (
+            "no admin has been seen for 30 days",
+            format!("bring {names} online; if gone for good: {promote}"),
+        ),
+    };
+    let detail = format!("{what}, so devices cannot be linked and old file versions do not expire");
+    Some(Finding::warning("admin", detail, action))
 }
 
 /// The number of documents with conflicts, and a warning for each app that has some.

@@ -1,0 +1,63 @@
+//! Tests whether a path carries data. Some firewalls pass a QUIC handshake and drop what follows.
+//!
+//! The probe has its own connection, because one for an identity would replace a working one.
+
+use crate::Node;
+use crate::peers::dialer::{Dial, Route};
+use crate::peers::handshakes::unproven;
+use rhizome_channel::LINK_NAME;
+use rhizome_net::{ConnectError, Expect, Incoming, Link, LinkError};
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// The TLS server name of the probe.
+pub const NAME: &str = "echo.rhizome";
+
+/// How much the probe sends in each direction.
+const BYTES: usize = 64 << 10;
+
+/// The kind of its stream. Linking, which all versions serve, has another.
+const STREAM: u8 = 0xEC;
+
+/// How long the exchange may take.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Returns the prober's frame.
+pub async fn answer(_: Node, Incoming { link, .. }: Incoming) {
+    let echo = async {
+        let (_, mut sender, mut receiver) = link.accept_stream().await.ok()?;
+        let frame = receiver.receive().await.ok()?.filter(|frame| frame.len() <= BYTES)?;
+        sender.send(&frame).await.ok()?;
+        sender.finish().await.ok()?;
+        Some(link.closed().await)
+    };
+    unproven(&link, timeout(TIMEOUT, echo)).await;
+}
+
+/// Whether `route` carries data in both directions.
+///
+/// # Errors
+///
+/// Fails if the handshake does.
+pub async fn carries(node: &Node, route: &Route) -> Result<bool, ConnectError> {
+    let dial = |name| Dial::new(node, name, Expect::Any).over(route.clone());
+    let link = match dial(NAME).await {
+        Err(ConnectError::UnknownName { .. }) => dial(LINK_NAME).await?,
+        link => link?,
+    };
+    let outcome = timeout(TIMEOUT, exchange(&link)).await;
+    link.close(0, "probe finished");
+    Ok(outcome.unwrap_or(false))
+}
+
+/// An older pod closes the connection in response to the stream, which also takes a round trip.
+async fn exchange(link: &Link) -> bool {
+    let echoed = async {
+        let (mut sender, mut receiver) = link.open(STREAM).await.ok()?;
+        sender.send(&vec![0; BYTES]).await.ok()?;
+        sender.finish().await.ok()?;
+        receiver.receive().await.ok()?.filter(|frame| frame.len() == BYTES)
+    };
+    echoed.await.is_some()
+        || link.name() != NAME && matches!(link.closed().await, LinkError::ClosedByPeer { .. })
+}
