@@ -10,7 +10,7 @@ use std::path::Path;
 const FOLDER: &str = "trunk/cli/test/household";
 
 /// The scripts of the default run. Nightly runs have all.
-const SCRIPTS: [&str; 15] = [
+const SCRIPTS: [&str; 16] = [
     "corrupt-only-copy",
     "evicted-backup",
     "evicted-direct",
@@ -22,6 +22,7 @@ const SCRIPTS: [&str; 15] = [
     "modes",
     "old-directory",
     "old-directory-expired",
+    "replace",
     "reports",
     "select-unsaved",
     "vault-overlap",

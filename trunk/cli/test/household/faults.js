@@ -10,7 +10,7 @@ import { heal, offDisk, reconnect, removePins } from './heal.js';
 import { PHOTO_BYTES } from './oracle.js';
 import { sync } from './reports.js';
 import { verdict } from './status.js';
-import { joinFolder } from './world.js';
+import { joinFolder, link } from './world.js';
 
 export const FAULTS = {
   stop: { weight: 2, args: ['machine'], run: stopWith('SIGTERM') },
@@ -25,6 +25,8 @@ export const FAULTS = {
   losePin: { weight: 0, args: ['pod'], run: losePin },
   loseDevice: { weight: 1, args: ['pod', 'wait'], run: loseDevice },
   loseHost: { weight: 1, args: ['wait'], run: loseHost },
+  replaceDevice: { weight: 1, args: ['ana', 'wait'], run: replaceDevice },
+  replaceHost: { weight: 1, args: ['wait'], run: (world, args) => loseHost(world, args, replaceInOneStep) },
   moveHost: { weight: 1, args: [], run: moveHost },
 };
 
@@ -121,6 +123,28 @@ async function loseDevice(world, { pod: lost, wait }) {
   return healAfterLoss(world, wasGreen);
 }
 
+/**
+ * Ana's other computer links a successor, and replaces the old one, which is then destroyed. With
+ * `wait` it is online until then, and nothing that it has saved may be lost.
+ */
+async function replaceDevice(world, { pod: old, wait }) {
+  const admin = world.pods[old.role === 'laptop' ? 'desktop' : 'laptop'];
+  const words = world.words.Ana;
+  if (wait) await heal(world);
+  const wasGreen = await areGreen(world, [old], wait);
+  if (!wait) await world.destroy(old);
+  if (!wasGreen) world.oracle.waive(world.oracle.unsettled(old.role));
+  const pod = await world.newComputer(old.role);
+  world.pods[old.role] = Object.assign(pod, { name: world.uniqueName('new'), areas: old.areas });
+  await reconnect(world);
+  await link(admin, pod);
+  // Green promises that no data is known to exist only there.
+  await run(admin, `device replace ${old.name} --by ${pod.name}`, ...words, ...(wasGreen ? [] : ['--force']));
+  if (wait) await world.destroy(old);
+  for (const area of pod.areas.filter(isFolder)) await joinFolder(pod, area);
+  return healAfterLoss(world, wasGreen);
+}
+
 /** A pod that has not noticed the loss yet asks the user to confirm by repeating the command. */
 async function removeLostHost(pod, ...args) {
   const { code, output, report } = await attempt(pod, 'peer remove', ...args);
@@ -130,25 +154,39 @@ async function removeLostHost(pod, ...args) {
 }
 
 /** Destroys the host, and replaces it at the same address as `docs/guide/move.md` describes. */
-async function loseHost(world, { wait }) {
+async function loseHost(world, { wait }, replace = replaceByHand) {
   if (offDisk(world).length > 0) await removePins(world);
   const wasGreen = await areGreen(world, world.computers, wait);
-  const { host: lost, laptop, desktop, ben } = world.pods;
+  const lost = world.pods.host;
   await world.destroy(lost);
   if (!wasGreen) world.atRisk = offDisk(world);
   await world.newHost(lost.listen);
   world.isQuotaTight = false;
   await reconnect(world);
+  await replace(world);
+  if (world.pods.ben.areas.includes('Shared')) await world.inviteBen();
+  return healAfterLoss(world, wasGreen);
+}
+
+/** The desktop needs no command. The `named` claim checks the files that `--force` gives up. */
+async function replaceInOneStep(world) {
+  for (const pod of [world.pods.laptop, world.pods.ben]) {
+    const old = (await pod.ask('peer.list')).peers.find(({ device }) => !device.trusted).device;
+    const flags = ['--force', '--replace', old.id, ...world.words[pod.person]];
+    await run(pod, 'peer add', await world.invitation(pod.person), ...flags);
+  }
+}
+
+async function replaceByHand(world) {
+  const { host, laptop, desktop, ben } = world.pods;
   for (const pod of [laptop, ben]) {
     const { peers: [old] } = await pod.ask('peer.list');
     await run(pod, 'peer add', await world.invitation(pod.person));
     await removeLostHost(pod, old.device.name, ...world.words[pod.person]);
   }
   // This is refused if the desktop has already learned of the new host from the laptop.
-  await attempt(desktop, 'peer add', lost.listen);
+  await attempt(desktop, 'peer add', host.listen);
   await run(laptop, 'space reform --anyway', SPACE);
-  if (ben.areas.includes('Shared')) await world.inviteBen();
-  return healAfterLoss(world, wasGreen);
 }
 
 /** Both people change provider, as `docs/guide/move.md` describes. The old host is then erased. */

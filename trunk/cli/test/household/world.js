@@ -149,7 +149,7 @@ export class World {
   }
 }
 
-async function link(admin, pod) {
+export async function link(admin, pod) {
   const offer = await call(admin, 'device.link');
   const code = (await offer('code')).words;
   const request = { code, name: pod.name, kind: 'desktop', at: [admin.listen] };
