@@ -1,12 +1,12 @@
 // The screens of the desktop console.
 
 import { CONTENT_SCREENS, TABS } from './content-screens.ts';
+import { Devices } from './devices/screen.tsx';
 import { attention } from './home/attention.js';
 import { homeScreen } from './home/screen.tsx';
 import { apps } from './screens/apps.js';
 import { backup } from './screens/backup.js';
 import { data } from './screens/data.js';
-import { devices } from './screens/devices.js';
 import { imports } from './screens/import.js';
 import { settings } from './screens/settings.js';
 import { sites } from './screens/sites.js';
@@ -20,7 +20,7 @@ export const layout = {
     homeScreen(attention),
     ...CONTENT_SCREENS,
     { id: 'status', title: 'Status', render: statusScreen, needs: 'status', manage: true },
-    { id: 'devices', title: 'Devices', render: devices, needs: 'device.link', manage: true },
+    { id: 'devices', title: 'Devices', component: Devices, needs: 'device.link', manage: true },
     { id: 'backup', title: 'Backup', render: backup, needs: 'snapshot.export', manage: true },
     { id: 'import', title: 'Import', render: imports, needs: 'import.apply', manage: true },
     { id: 'apps', title: 'Apps', render: apps, needs: 'app.list', manage: true },

@@ -29,8 +29,11 @@ export function createIdentity({ backend, monitor }) {
   });
 }
 
-/** @param {Context} context */
-export function joinIdentity({ backend, monitor }) {
+/**
+ * @param {Context} context
+ * @param {boolean} [isCopy] Whether this pod needs its own key in its current identity.
+ */
+export function joinIdentity({ backend, monitor }, isCopy = false) {
   const modal = dialog('Link to my other device');
   const [code, address, device] = [
     input(),
@@ -38,7 +41,8 @@ export function joinIdentity({ backend, monitor }) {
     deviceNameField(),
   ];
   const bring = h('input', { type: 'checkbox' });
-  const { documents } = monitor.status.storage;
+  // A copied folder stays in its identity, so there is nothing to bring along.
+  const documents = isCopy ? 0 : monitor.status.storage.documents;
   const fields = h(
     'div.stack',
     h('p.muted', 'On your other device, open Devices and choose “Link a device”.'),

@@ -1,15 +1,20 @@
 // Adding a device or a cloud peer.
 
-/** @import { Api, Context } from '../types.js' */
-import { bullets, errorNotice, facts, notice, progress } from '../ui/blocks.js';
+/** @import { Api, Context, Device } from '../types.js' */
+import { replaceDevice } from '../devices/replace.tsx';
+import { presence } from '../model/devices.js';
+import { bullets, errorNotice, facts, notice, progress, row } from '../ui/blocks.js';
 import { button, copyButton, field, form, input } from '../ui/controls.js';
 import { dialog } from '../ui/dialog.js';
 import { h } from '../ui/dom.js';
 import { qrCode } from '../ui/files.js';
 import { deferred, withStatus } from '../ui/live.js';
 
-/** @param {Context} context */
-export function linkDevice(context) {
+/**
+ * @param {Context} context
+ * @param {Device} [old] The device that the new one replaces.
+ */
+export function linkDevice(context, old) {
   const { backend, monitor } = context;
   const modal = dialog('Link a device');
   const { signal } = modal;
@@ -35,9 +40,18 @@ export function linkDevice(context) {
   const start = async () => {
     modal.show(progress('Creating a code…'));
     try {
-      const { device } = await backend.call('device.link', {}, { signal, onEvent });
+      const { device, may_replace: absent = [] } = await backend.call('device.link', {}, { signal, onEvent });
       await monitor.refresh();
-      modal.finish(notice('good', `${device.name} is linked.`));
+      /** @param {Device} replaced */
+      const replace = (replaced) => {
+        modal.close();
+        replaceDevice(context, replaced, { by: device });
+      };
+      if (old) return replace(old);
+      const offers = absent.map((it) =>
+        row(it.kind, `Does it replace ${it.name}?`, presence(it), button('Replace', () => replace(it))),
+      );
+      modal.finish(notice('good', `${device.name} is linked.`), offers);
     } catch (error) {
       modal.show(
         errorNotice(error),

@@ -2,6 +2,7 @@
 
 /** @import { Api, Context, Status } from '../types.js' */
 import { quarantineRow } from '../data/quarantine.js';
+import { deviceWarningRow } from '../devices/warnings.tsx';
 import { testConnection } from '../flows/device.js';
 import { checkHealth, repair } from '../flows/health.js';
 import { joinIdentity } from '../flows/identity.js';
@@ -108,7 +109,7 @@ function faults(context, { state, storage, devices, troubled = [], warnings = []
     ...warnings
       .filter(({ what }) => what !== 'conflicts')
       .filter((warning) => !(isFull(state) && isAboutFullHost(warning)))
-      .map((warning) => warningRow(context, warning)),
+      .map((warning) => deviceWarningRow(context, warning) ?? warningRow(context, warning)),
     ...troubled.map((other) =>
       row('person', `Identity ${other.name}`, other.reason, linkButton('Switch identity', href('settings'))),
     ),
