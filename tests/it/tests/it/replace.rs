@@ -139,6 +139,8 @@ async fn a_phone_that_is_linked_again_replaces_its_namesake_with_consent() {
     phone.set("notes/unsent", json!({})).await;
     phone.stop().await;
     [&laptop.cable, &phone.cable].iter().for_each(|cable| cable.mend());
+    // An unacknowledged write shows within seconds that the connection is dead.
+    laptop.set("notes/later", json!({})).await;
     let absent = |list: &Json| list["devices"][1]["connected"] == false;
     let old = eventually(&laptop, "device list", absent).await["devices"][1]["id"].take();
     let mut again = empty(&world, "again").await;
