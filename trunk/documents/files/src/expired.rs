@@ -33,6 +33,12 @@ impl Fingerprint {
         let hash = derive("rhizome fingerprint v1", &parts);
         Self(std::array::from_fn(|at| hash[at]))
     }
+
+    /// Its bytes.
+    #[must_use]
+    pub const fn as_bytes(&self) -> &[u8] {
+        &self.0
+    }
 }
 
 impl ExpiredVersion {

@@ -9,13 +9,14 @@ use crate::platform::Dir;
 use crate::root::{DISPLACED, Root, Volume};
 use crate::rules::{Rules, locate_pod};
 use crate::scan::Scan;
+use crate::scratch::ScratchFile;
 use crate::watch::{Changes, Watcher};
 use crate::write::Writer;
 use crate::{marker, read, staging, state};
 use rhizome_files::{Kind, RelPath, VersionId};
 use rhizome_folder::{
-    Attributes, Disk, DiskError, Displaced, DisplacedId, Expected, Found, Marker, Scanned, Source,
-    StageId, Stamp,
+    Attributes, Disk, DiskError, Displaced, DisplacedId, Expected, Found, Marker, Scanned, Scratch,
+    Source, StageId, Stamp,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::{OsStr, OsString};
@@ -237,16 +238,20 @@ impl Disk for Directory {
         Ok(())
     }
 
-    fn load_state(&mut self) -> Result<Vec<u8>, DiskError> {
-        state::load(&self.state_file)
+    fn load_state(&mut self) -> Result<Box<dyn Read>, DiskError> {
+        state::open(&self.state_file)
     }
 
     fn append_state(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
         state::append(&self.state_file, bytes)
     }
 
-    fn replace_state(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
-        state::replace(&self.state_file, bytes)
+    fn replace_state(&mut self, parts: &mut dyn Iterator<Item = Vec<u8>>) -> Result<(), DiskError> {
+        state::replace_with(&self.state_file, parts)
+    }
+
+    fn scratch(&mut self) -> Box<dyn Scratch> {
+        Box::new(ScratchFile::beside(self.state_file.clone()))
     }
 
     fn scan(

@@ -16,6 +16,7 @@ mod read;
 mod root;
 mod rules;
 mod scan;
+mod scratch;
 mod staging;
 pub mod state;
 mod watch;

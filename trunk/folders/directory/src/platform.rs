@@ -106,11 +106,20 @@ impl Dir {
 
     /// Replaces or creates a file, atomically and durably.
     pub(crate) fn replace_file(&self, name: &OsStr, bytes: &[u8]) -> io::Result<()> {
+        self.replace_file_with(name, [bytes])
+    }
+
+    /// Like [`Self::replace_file`], with the concatenated `parts`.
+    pub(crate) fn replace_file_with(
+        &self,
+        name: &OsStr,
+        parts: impl IntoIterator<Item = impl AsRef<[u8]>>,
+    ) -> io::Result<()> {
         let mut temporary = name.to_owned();
         temporary.push(".new");
         self.discard_file(&temporary)?;
         let written = self.create_file(&temporary).and_then(|mut file| {
-            file.write_all(bytes)?;
+            parts.into_iter().try_for_each(|part| file.write_all(part.as_ref()))?;
             file.sync_all()
         });
         if let Err(error) = written.and_then(|()| self.rename(&temporary, self, name)) {

@@ -5,7 +5,7 @@ use crate::error::about;
 use crate::platform::Dir;
 use rhizome_folder::DiskError;
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, BufReader, ErrorKind, Read, Write};
 use std::path::Path;
 
 /// Reads the file, or no bytes if there is none.
@@ -17,6 +17,15 @@ pub fn load(path: &Path) -> Result<Vec<u8>, DiskError> {
     match fs::read(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
         other => other.map_err(|error| about("read the sync state", error)),
+    }
+}
+
+/// Like [`load`], as a stream.
+pub(crate) fn open(path: &Path) -> Result<Box<dyn Read>, DiskError> {
+    match File::open(path) {
+        Ok(file) => Ok(Box::new(BufReader::new(file))),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Box::new(io::empty())),
+        Err(error) => Err(about("read the sync state", error)),
     }
 }
 
@@ -40,9 +49,16 @@ pub fn append(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
 ///
 /// A failure leaves the old file.
 pub fn replace(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
-    let parts = path.parent().zip(path.file_name());
-    parts
+    replace_with(path, [bytes])
+}
+
+/// Like [`replace`], with the concatenated `parts`.
+pub(crate) fn replace_with(
+    path: &Path,
+    parts: impl IntoIterator<Item = impl AsRef<[u8]>>,
+) -> Result<(), DiskError> {
+    (path.parent().zip(path.file_name()))
         .ok_or_else(|| io::Error::from(ErrorKind::InvalidFilename))
-        .and_then(|(parent, name)| Dir::open(parent)?.replace_file(name, bytes))
+        .and_then(|(parent, name)| Dir::open(parent)?.replace_file_with(name, parts))
         .map_err(|error| about("write the sync state", error))
 }

@@ -3,14 +3,18 @@
 //! It is stored with the deletion guards and with intents, which name the steps that may have
 //! happened since. [`format`] has the encoding.
 
+pub(crate) mod entries;
 pub(crate) mod format;
 
 use crate::disk::{Found, StageId, Stamp};
 use crate::guard::Guard;
 use crate::heads::Summary;
+use crate::paged::PagedMap;
+use entries::Entries;
 use format::Header;
 use rhizome_files::{FolderId, Kind, RelPath, VersionId};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::io::{self, Read};
 
 /// How many earlier versions an entry remembers.
 const EARLIER_MAX: usize = 8;
@@ -121,17 +125,17 @@ pub(crate) enum Step {
 }
 
 /// Bytes for the state file.
-#[derive(Debug)]
-pub(crate) enum Write {
+pub(crate) enum Write<'a> {
     Append(Vec<u8>),
-    Replace(Vec<u8>),
+    /// The frames of a snapshot.
+    Replace(Box<dyn Iterator<Item = Vec<u8>> + 'a>),
 }
 
 /// The agreed tree, and what has changed in it since it was stored.
 #[derive(Debug)]
 pub(crate) struct Agreed {
     header: Header,
-    entries: BTreeMap<RelPath, Entry>,
+    entries: Entries,
     files: u64,
     bytes: u64,
     stored: Option<Stored>,
@@ -147,45 +151,49 @@ struct Stored {
 
 impl Agreed {
     /// The state of a folder that joins.
-    pub fn new(folder: FolderId, counter: u64) -> Self {
+    pub fn new(folder: FolderId, counter: u64, map: PagedMap) -> Self {
         let (unjoined, local, incoming, intents) = Default::default();
         let header = Header { folder, counter, joining: true, unjoined, local, incoming, intents };
-        let (entries, unsaved) = Default::default();
+        let (entries, unsaved) = (Entries::new(map), BTreeSet::new());
         Self { header, entries, files: 0, bytes: 0, stored: None, unsaved }
     }
 
     /// Reads a state file, except for a last frame that a crash has torn. After damage to an
     /// earlier frame, the frames before it would describe files that have changed since.
-    pub fn decode(mut bytes: &[u8]) -> Option<Self> {
-        let mut agreed = Self::new(FolderId([0; 16]), 0);
+    pub fn decode(file: &mut dyn Read, map: PagedMap) -> io::Result<Option<Self>> {
+        let mut agreed = Self::new(FolderId([0; 16]), 0, map);
         let (mut records, mut is_complete) = (0, false);
-        while let Some(frame) = format::read(&mut bytes) {
+        let mut rest = loop {
+            let bytes = crate::frame::read(file)?;
+            let Some(frame) = format::read(&bytes) else { break bytes };
             records += 1 + frame.records.len();
             for (path, entry) in frame.records {
-                agreed.replace(path, entry);
+                agreed.replace(&path, entry.as_ref());
             }
             (agreed.header, is_complete) = (frame.header, frame.is_complete);
+        };
+        file.read_to_end(&mut rest)?;
+        if (1..rest.len()).any(|at| format::read(&rest[at..]).is_some()) {
+            return Ok(None);
         }
-        if (1..bytes.len()).any(|at| format::read(&mut &bytes[at..]).is_some()) {
-            return None;
-        }
-        agreed.stored = bytes.is_empty().then(|| Stored { header: agreed.header.clone(), records });
-        is_complete.then_some(agreed)
+        agreed.stored = rest.is_empty().then(|| Stored { header: agreed.header.clone(), records });
+        Ok(is_complete.then_some(agreed))
     }
 
     /// The bytes that bring the state file up to date, if it is not. The caller must write them,
     /// or else drop this value.
-    pub fn take_write(&mut self) -> Option<Write> {
+    pub fn take_write(&mut self) -> Option<Write<'_>> {
         let unsaved = std::mem::take(&mut self.unsaved);
         let (write, records) = match &self.stored {
             Some(stored) if unsaved.is_empty() && stored.header == self.header => return None,
             Some(stored) if stored.records < 2 * self.entries.len() + SLACK_RECORDS => {
-                let changed = unsaved.iter().map(|path| (path, self.entries.get(path)));
+                let changed = unsaved.iter().map(|path| (path.clone(), self.get(path.as_str())));
                 let records = stored.records + 1 + unsaved.len() + self.header.intents.len();
                 (Write::Append(format::append(&self.header, changed)), records)
             }
             _ => {
-                (Write::Replace(format::snapshot(&self.header, &self.entries)), self.entries.len())
+                let frames = format::snapshot(&self.header, &self.entries);
+                (Write::Replace(Box::new(frames)), self.entries.len())
             }
         };
         self.stored = Some(Stored { header: self.header.clone(), records });
@@ -205,12 +213,12 @@ impl Agreed {
         if incoming { &mut self.header.incoming } else { &mut self.header.local }
     }
 
-    pub fn entries(&self) -> &BTreeMap<RelPath, Entry> {
+    pub fn entries(&self) -> &Entries {
         &self.entries
     }
 
-    pub fn get(&self, path: &str) -> Option<&Entry> {
-        self.entries.get(path)
+    pub fn get(&self, path: &str) -> Option<Entry> {
+        self.entries.get(path).map(|(_, entry)| entry)
     }
 
     /// The number of files and links that sync.
@@ -224,22 +232,23 @@ impl Agreed {
     }
 
     pub fn insert(&mut self, path: RelPath, entry: Entry) {
-        if self.entries.get(&path) != Some(&entry) {
-            self.unsaved.insert(path.clone());
-            self.replace(path, Some(entry));
+        let entry = Some(entry);
+        if self.get(path.as_str()) != entry {
+            self.replace(&path, entry.as_ref());
+            self.unsaved.insert(path);
         }
     }
 
     pub fn remove(&mut self, path: &RelPath) {
-        if self.entries.contains_key(path) {
+        if self.get(path.as_str()).is_some() {
             self.unsaved.insert(path.clone());
-            self.replace(path.clone(), None);
+            self.replace(path, None);
         }
     }
 
     pub fn set_detached(&mut self, path: &RelPath, detached: bool) {
-        if let Some(entry) = self.entries.get(path).filter(|entry| entry.detached != detached) {
-            self.insert(path.clone(), Entry { detached, ..entry.clone() });
+        if let Some(entry) = self.get(path.as_str()) {
+            self.insert(path.clone(), Entry { detached, ..entry });
         }
     }
 
@@ -265,17 +274,14 @@ impl Agreed {
         self.header.unjoined.insert(intent.path);
     }
 
-    fn replace(&mut self, path: RelPath, entry: Option<Entry>) {
+    fn replace(&mut self, path: &RelPath, entry: Option<&Entry>) {
         let size = |entry: &Entry| {
             (!entry.version.is_directory() && !entry.detached).then_some(entry.stamp.size)
         };
-        if let Some(size) = entry.as_ref().and_then(size) {
+        if let Some(size) = entry.and_then(size) {
             (self.files, self.bytes) = (self.files + 1, self.bytes.wrapping_add(size));
         }
-        let old = match entry {
-            Some(entry) => self.entries.insert(path, entry),
-            None => self.entries.remove(&path),
-        };
+        let old = self.entries.replace(path, entry);
         if let Some(size) = old.as_ref().and_then(size) {
             (self.files, self.bytes) = (self.files - 1, self.bytes.wrapping_sub(size));
         }

@@ -87,6 +87,11 @@ pub struct Limits {
     pub batch_files_max: usize,
     /// A round starts no further transfer in a direction after so many bytes.
     pub batch_bytes_max: u64,
+    /// The size of a page of the trees' indexes. Smaller pages need more memory to list them, and
+    /// larger ones make each read from the disk slower.
+    pub page_bytes: usize,
+    /// The most pages that each index keeps in memory. A folder has four, and six while it joins.
+    pub cached_pages_max: usize,
 }
 
 impl Default for Limits {
@@ -108,6 +113,8 @@ impl Default for Limits {
             deletions_of_half_max: 20,
             batch_files_max: 1000,
             batch_bytes_max: 64 << 20,
+            page_bytes: 4096,
+            cached_pages_max: 512,
         }
     }
 }

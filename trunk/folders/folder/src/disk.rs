@@ -32,13 +32,13 @@ pub trait Disk {
     /// Fails if the directory is missing or not writable.
     fn set_marker(&mut self, marker: Marker) -> Result<(), DiskError>;
 
-    /// Reads the state file, or no bytes if there is none. The file is outside the directory, so
+    /// Opens the state file, or no bytes if there is none. The file is outside the directory, so
     /// that restoring the directory does not restore it.
     ///
     /// # Errors
     ///
     /// Fails if it exists and is unreadable.
-    fn load_state(&mut self) -> Result<Vec<u8>, DiskError>;
+    fn load_state(&mut self) -> Result<Box<dyn Read>, DiskError>;
 
     /// Appends to the state file, durably. A crash or an error may leave a prefix of `bytes`.
     ///
@@ -47,12 +47,15 @@ pub trait Disk {
     /// Fails if it cannot be written.
     fn append_state(&mut self, bytes: &[u8]) -> Result<(), DiskError>;
 
-    /// Replaces or creates the state file, atomically and durably.
+    /// Replaces or creates the state file with the concatenated `parts`, atomically and durably.
     ///
     /// # Errors
     ///
     /// Fails if it cannot be written.
-    fn replace_state(&mut self, bytes: &[u8]) -> Result<(), DiskError>;
+    fn replace_state(&mut self, parts: &mut dyn Iterator<Item = Vec<u8>>) -> Result<(), DiskError>;
+
+    /// A new, empty scratch file outside the directory. A small folder never writes to it.
+    fn scratch(&mut self) -> Box<dyn Scratch>;
 
     /// Visits `root` and everything below it, or the whole folder if `root` is `None`, in any
     /// order, until `visit` breaks. A scan of the whole folder first reloads the ignore rules.
@@ -218,6 +221,27 @@ pub trait Disk {
     ///
     /// Fails if it remains.
     fn discard(&mut self, id: DisplacedId) -> Result<(), DiskError>;
+}
+
+/// A temporary file for the parts of a folder's trees that are not in memory. It need not be
+/// durable, and is deleted when it is dropped.
+pub trait Scratch: std::fmt::Debug + Send {
+    /// Writes `bytes` at `offset`, which may be beyond the end.
+    ///
+    /// # Errors
+    ///
+    /// A failure may change that range, and no other. The engine then keeps the bytes in memory.
+    fn write(&mut self, offset: u64, bytes: &[u8]) -> Result<(), DiskError>;
+
+    /// Fills `buffer` from a range that was written. The engine verifies the bytes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the range is unreadable. The engine then recovers as from a crash.
+    fn read(&mut self, offset: u64, buffer: &mut [u8]) -> Result<(), DiskError>;
+
+    /// Discards the contents.
+    fn clear(&mut self);
 }
 
 /// The contents of `.rhizome/id`.

@@ -3,6 +3,7 @@
 use crate::config::{Config, MINUTE_MS};
 use crate::disk::Disk;
 use crate::ids::Ids;
+use crate::paged::recover;
 use crate::report::{Observer, Pause, Preview, Report, Skipped};
 use crate::round::{Requests, Round};
 use crate::state::State;
@@ -63,7 +64,7 @@ impl Engine {
         store: &mut dyn Store,
         observer: &mut dyn Observer,
     ) -> Result<Preview, Pause> {
-        crate::preview::preview(&config, disk, store, observer)
+        recover(|| crate::preview::preview(&config, disk, store, observer))?
     }
 
     /// Schedules a scan of `path` and everything below it.
@@ -146,7 +147,8 @@ impl Engine {
         if now_ms.saturating_add(CLOCK_STEP_MS_MAX) < std::mem::replace(&mut self.last_ms, now_ms) {
             self.state = None;
         }
-        let result = self.run(disk, store, observer, now_ms);
+        let result = recover(|| self.run(disk, store, observer, now_ms));
+        let result = result.unwrap_or_else(|error| Err(error.into()));
         if let Some(only) = self.requests.selection.take() {
             self.config.only = only;
         }
@@ -191,7 +193,7 @@ impl Engine {
                 State::load(config, marker, disk, store, ids)?
             }
         };
-        if state.awaits_history(store)? {
+        if state.awaits_history(config, store)? {
             self.state = Some(state);
             return Err(Pause::Incomplete);
         }

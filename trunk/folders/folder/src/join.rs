@@ -9,11 +9,12 @@ use crate::content::{Failure, LocalFile};
 use crate::disk::Disk;
 use crate::heads::{Heads, Summary};
 use crate::notes::may_be_note;
+use crate::paged::take;
 use crate::plan::Trees;
 use crate::report::Observer;
 use crate::scope::IGNORE_FILE;
 use crate::store::{Lookup, Store, StoreError};
-use rhizome_files::{Digest, FileId, Fingerprint, Kind};
+use rhizome_files::{Digest, FileId, Fingerprint, Kind, VersionId};
 
 /// What to do with the joining file.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -47,7 +48,7 @@ impl Collision {
         if found.kind == Kind::File && found.stamp.size == 0 {
             return Ok(Some(Self::Replace));
         }
-        if let [head] = current
+        if let [head] = &current[..]
             && is_placeholder(head, store)?
         {
             return Ok(Some(Self::Merge));
@@ -68,14 +69,16 @@ impl Trees {
         store: &mut dyn Store,
     ) -> Result<(), StoreError> {
         let (path, kind) = (file.path, file.found.kind);
+        let fingerprint = Fingerprint::of(path, kind, sha256);
         // Without its tombstone, the version would count as vanished, and be saved again.
-        if let Some(&id) = self.expired.get(&Fingerprint::of(path, kind, sha256))
+        if let Some(id) =
+            self.expired.get(fingerprint.as_bytes(), |mut id| VersionId(take(&mut id)))
             && self.stale(path, kind, sha256).is_none()
             && store.lookup(id)? == Lookup::Expired
         {
             // Its file is unknown, so a file that was moved counts as deleted.
             let version = Summary { id, file: FileId(id.0), kind, sha256, executable: false };
-            self.ended.entry(path.clone()).or_default().push(version);
+            self.ended.insert(path, version);
         }
         Ok(())
     }

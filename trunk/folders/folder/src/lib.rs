@@ -6,6 +6,7 @@
 //! `docs/decision/folders.md`.
 
 mod agreed;
+mod by_path;
 mod config;
 mod content;
 mod disk;
@@ -20,6 +21,7 @@ mod merge;
 mod mode;
 mod moves;
 pub mod notes;
+mod paged;
 mod plan;
 mod preview;
 mod queue;
@@ -34,8 +36,8 @@ mod tree;
 
 pub use config::{Config, Limits};
 pub use disk::{
-    Attributes, Disk, DiskError, Displaced, DisplacedId, Expected, Found, Marker, Scanned, Source,
-    StageId, Stamp,
+    Attributes, Disk, DiskError, Displaced, DisplacedId, Expected, Found, Marker, Scanned, Scratch,
+    Source, StageId, Stamp,
 };
 pub use engine::{Decision, Engine, Held};
 pub use merge::{MERGE_BYTES_MAX, merge_text};

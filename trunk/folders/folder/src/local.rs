@@ -42,6 +42,7 @@ pub(crate) enum Force {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Missing {
     pub sha256: Digest,
+    pub is_directory: bool,
     /// When its absence counts as a deletion.
     pub ready_ms: u64,
     /// Whether the user has confirmed the deletion.

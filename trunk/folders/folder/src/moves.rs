@@ -124,8 +124,8 @@ impl Moves {
                 && agreed.get(at).is_none_or(|entry| heads.contains(entry.version.id))
         };
         let is_vacated = |root: &RelPath| {
-            within(agreed.entries(), Some(root)).next().is_none()
-                && within(heads.paths(), Some(root)).next().is_none()
+            agreed.entries().within(Some(root)).next().is_none()
+                && heads.within(Some(root)).next().is_none()
                 && within(&local.changed, Some(root)).next().is_none()
                 && ancestors(root).all(is_settled)
         };
@@ -180,7 +180,7 @@ fn new_path(source: &RelPath, from: &RelPath, to: &RelPath) -> Option<RelPath> {
 
 /// Whether selecting `target` adds few files beyond those that `moved` there.
 fn has_few_other_files(trees: &Trees, target: &RelPath, moved: usize) -> bool {
-    let heads = within(trees.heads.paths(), Some(target));
+    let heads = trees.heads.within(Some(target));
     let mut files = heads.filter(|(_, heads)| heads.iter().any(|head| !head.is_directory()));
     files.nth(moved + moved.max(GAINED_FILES_MAX)).is_none()
 }

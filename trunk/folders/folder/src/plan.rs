@@ -1,12 +1,14 @@
 //! The planner: decides from the three trees what to do with one path. It changes nothing.
 
 use crate::agreed::{Agreed, Entry};
+use crate::by_path::ByPath;
 use crate::heads::{Heads, Summary};
 use crate::local::{Changed, Force, Local};
+use crate::paged::PagedMap;
 use crate::report::Reason;
 use crate::tree::{ancestors, below, covering};
-use rhizome_files::{Digest, Fingerprint, Kind, RelPath, VersionId};
-use std::collections::{BTreeMap, BTreeSet};
+use rhizome_files::{Digest, Kind, RelPath};
+use std::collections::BTreeSet;
 
 /// How many missing files with equal contents are compared to find the source of a rename.
 pub(crate) const RENAME_CANDIDATES_MAX: usize = 64;
@@ -21,9 +23,9 @@ pub(crate) struct Trees {
     pub local: Local,
     pub agreed: Agreed,
     /// The ended versions at each path, while the folder joins.
-    pub ended: BTreeMap<RelPath, Vec<Summary>>,
-    /// The expired versions, while the folder joins.
-    pub expired: BTreeMap<Fingerprint, VersionId>,
+    pub ended: ByPath,
+    /// The ids of the expired versions by fingerprint, while the folder joins.
+    pub expired: PagedMap,
 }
 
 /// What a local change means.
@@ -74,8 +76,8 @@ impl Trees {
             None => {
                 !heads.is_empty()
                     || !self.local.missing().is_empty()
-                    || self.ended.contains_key(path)
-                    || changed.joining && !self.expired.is_empty()
+                    || self.ended.at(path.as_str()).next().is_some()
+                    || changed.joining && self.expired.len() > 0
                     || changed.joining && !self.agreed.header().joining
             }
         }
@@ -110,15 +112,16 @@ impl Trees {
     /// That is the entry's version, or a current version that differs from it only in its id.
     pub fn parent(&self, path: &RelPath, entry: &Entry) -> Summary {
         let Summary { id, kind, sha256, executable, .. } = entry.version;
-        let mut heads = self.heads.at(path.as_str()).iter();
+        let mut heads = self.heads.at(path.as_str()).into_iter();
         let twin = heads.find(|head| head.holds(kind, sha256) && head.executable == executable);
-        twin.filter(|_| !self.heads.contains(id)).copied().unwrap_or(entry.version)
+        twin.filter(|_| !self.heads.contains(id)).unwrap_or(entry.version)
     }
 
     /// Plans the incoming change at a path. Unless the result is `Nothing`, `Blocked` or `Adopt`,
     /// the caller must first check that the entry's version has ended and not vanished.
     pub fn apply(&self, path: &RelPath, space: bool) -> Apply {
         let (heads, entry) = (self.heads.at(path.as_str()), self.agreed.get(path.as_str()));
+        let entry = entry.as_ref();
         let is_current = |entry: &Entry| heads.iter().any(|head| entry.has(head));
         if entry.map_or(heads.is_empty(), is_current) || !self.local.is_clean(path) {
             return Apply::Nothing;
@@ -171,13 +174,13 @@ impl Trees {
 
     /// The ended version that a joining file equals, preferring one whose file still exists.
     pub fn stale(&self, path: &RelPath, kind: Kind, sha256: Digest) -> Option<Summary> {
-        let equal = self.ended.get(path)?.iter().filter(|ended| ended.holds(kind, sha256));
-        equal.max_by_key(|ended| (self.heads.of_file(ended.file).count(), ended.id)).copied()
+        let equal = self.ended.at(path.as_str()).filter(|ended| ended.holds(kind, sha256));
+        equal.max_by_key(|ended| (self.heads.of_file(ended.file).count(), ended.id))
     }
 
     fn leave(&self, path: &RelPath, entry: &Entry) -> Apply {
         if entry.version.is_directory() {
-            let has_entries = below(self.agreed.entries(), path).any(|(_, entry)| !entry.detached);
+            let has_entries = self.agreed.entries().below(path).any(|entry| !entry.detached);
             return if self.heads.has_below(path) {
                 Apply::Keep
             } else if has_entries || below(&self.local.changed, path).next().is_some() {
@@ -188,7 +191,7 @@ impl Trees {
         }
         match self.heads.of_file(entry.version.file).find_map(|id| self.heads.get(id)) {
             Some((_, head)) if self.heads.contest(head.id).is_some() => Apply::Blocked,
-            Some((to, head)) if to != path => Apply::Move(to.clone(), head),
+            Some((to, head)) if to != *path => Apply::Move(to, head),
             _ => Apply::Remove,
         }
     }

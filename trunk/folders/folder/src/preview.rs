@@ -7,6 +7,7 @@ use crate::disk::{Disk, Found};
 use crate::join::Collision;
 use crate::local::{Changed, Force};
 use crate::merge::unite_lines;
+use crate::paged::PagedMap;
 use crate::plan::{Save, Trees};
 use crate::report::{Action, Observer, Pause, Planned, Preview, Reason};
 use crate::round::scan::Listing;
@@ -29,8 +30,9 @@ pub(crate) fn preview(
     if store.is_behind()? {
         return Err(Pause::Incomplete);
     }
-    let mut state = State::new(Agreed::new(config.folder, 0));
-    state.read_versions(store)?;
+    let agreed = Agreed::new(config.folder, 0, PagedMap::new(disk.scratch(), &config.limits));
+    let mut state = State::new(agreed, disk, &config.limits);
+    state.read_versions(config, store)?;
     if config.writes_disk() {
         disk.assume_rules(&folder_rules(&state.trees, config, store, observer)?);
     }
@@ -55,8 +57,8 @@ pub(crate) fn preview(
             }
         }
     }
-    for (path, heads) in state.trees.heads.paths().iter().filter(|_| !observer.is_cancelled()) {
-        let head = heads[0];
+    for (path, heads) in state.trees.heads.within(None).take_while(|_| !observer.is_cancelled()) {
+        let (path, head) = (&path, heads[0]);
         if head.is_directory() || on_disk.contains(path) || !state.trees.local.is_clean(path) {
             continue;
         }

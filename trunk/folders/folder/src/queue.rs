@@ -95,6 +95,12 @@ impl Queue {
         self.ready.extend(above.chain(below(&self.waiting, path)).map(|(path, _)| path.clone()));
     }
 
+    /// Whether `path` has work that is due, delayed or held.
+    pub fn contains(&self, path: &RelPath) -> bool {
+        [&self.ready, &self.arriving, &self.held].iter().any(|paths| paths.contains(path))
+            || self.waiting.contains_key(path)
+    }
+
     /// The reason why `path` is listed.
     pub fn reason(&self, path: &RelPath) -> Option<&Reason> {
         self.waiting.get(path)?.reason.as_ref()

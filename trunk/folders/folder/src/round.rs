@@ -87,7 +87,7 @@ impl Round<'_> {
         if std::mem::take(&mut self.requests.flush) {
             self.state.flushed_ms = self.now_ms;
         }
-        self.state.follow(self.store)?;
+        self.state.follow(self.config, self.store)?;
         self.scan()?;
         let phases = [
             Self::save,
@@ -109,8 +109,8 @@ impl Round<'_> {
         }
         self.state.persist(self.disk)?;
 
-        let mut report = self.state.report();
         let contests = self.open_contests().len() as u64;
+        let mut report = self.state.report();
         report.to_write += contests;
         report.to_save += u64::from(is_cut_short || self.requests.has_scans());
         report.done = self.done;
@@ -141,10 +141,9 @@ impl Round<'_> {
     /// there, because a secret that they exclude could not be taken out of the history again.
     fn awaits_rules(&self) -> bool {
         let State { trees, queue, .. } = &*self.state;
-        let Some((path, heads)) = trees.heads.paths().get_key_value(IGNORE_FILE) else {
-            return false;
-        };
-        let entry = trees.agreed.get(IGNORE_FILE);
+        let path = &RelPath::parse(IGNORE_FILE).expect("the name is a valid path");
+        let (heads, entry) = (trees.heads.at(IGNORE_FILE), trees.agreed.get(IGNORE_FILE));
+        let entry = entry.as_ref();
         let is_new = |head: &Summary| {
             head.kind == Kind::File && entry.is_none_or(|it| it.version.sha256 != head.sha256)
         };
@@ -209,7 +208,7 @@ impl Round<'_> {
     fn current(&mut self, id: VersionId) -> Result<Option<Version>, StoreError> {
         let version = self.version(id)?.filter(Version::is_current);
         let known = self.state.trees.heads.get(id);
-        let is_known = |it: &Version| known == Some((&it.path, Summary::of(it)));
+        let is_known = |it: &Version| known == Some((it.path.clone(), Summary::of(it)));
         Ok(version.filter(is_known))
     }
 

@@ -1,13 +1,15 @@
-//! Everything that the engine keeps in memory for a folder: loading it, recovering from a crash,
-//! following the store, and reporting on it.
+//! Everything that the engine knows about a folder: loading it, recovering from a crash, following
+//! the store, and reporting on it.
 
 use crate::agreed::{Agreed, Intent, Step, Write};
-use crate::config::Config;
+use crate::by_path::ByPath;
+use crate::config::{Config, Limits};
 use crate::disk::{Disk, DiskError, DisplacedId, Marker};
 use crate::heads::{Heads, Summary};
 use crate::ids::Ids;
 use crate::local::Local;
 use crate::moves::Moves;
+use crate::paged::PagedMap;
 use crate::plan::Trees;
 use crate::queue::{Queue, Wait};
 use crate::rate::Rates;
@@ -27,6 +29,8 @@ pub(crate) struct State {
     pub moves: Moves,
     /// Resolutions that wait for contents, by the lower version.
     pub unresolved: BTreeMap<VersionId, Wait>,
+    /// The paths of those versions as of the last round, so that a report reads no page.
+    pub unresolved_paths: BTreeMap<VersionId, RelPath>,
     pub displaced: BTreeMap<DisplacedId, Watch>,
     /// When to look at the displaced files.
     pub displaced_ms: u64,
@@ -55,14 +59,17 @@ impl From<StoreError> for Pause {
 }
 
 impl State {
-    pub fn new(agreed: Agreed) -> Self {
-        let (heads, local) = (Heads::default(), Local::default());
+    pub fn new(agreed: Agreed, disk: &mut dyn Disk, limits: &Limits) -> Self {
+        let mut new_map = || PagedMap::new(disk.scratch(), limits);
+        let (ended, expired) = (ByPath::new(new_map()), new_map());
+        let (heads, local) = (Heads::new(new_map), Local::default());
         Self {
-            trees: Trees { heads, local, agreed, ended: BTreeMap::new(), expired: BTreeMap::new() },
+            trees: Trees { heads, local, agreed, ended, expired },
             queue: Queue::default(),
             rates: Rates::default(),
             moves: Moves::default(),
             unresolved: BTreeMap::new(),
+            unresolved_paths: BTreeMap::new(),
             displaced: BTreeMap::new(),
             displaced_ms: 0,
             scanned_ms: None,
@@ -81,8 +88,11 @@ impl State {
         store: &mut dyn Store,
         ids: &mut Ids,
     ) -> Result<Self, Pause> {
+        let map = PagedMap::new(disk.scratch(), &config.limits);
+        let stored = Agreed::decode(&mut disk.load_state()?, map)
+            .map_err(|error| DiskError::Other(format!("cannot read the sync state: {error}")))?;
         // The marker is written first, so a crash can leave it one ahead.
-        let stored = Agreed::decode(&disk.load_state()?).filter(|agreed| {
+        let stored = stored.filter(|agreed| {
             [agreed.header().folder, marker.folder] == [config.folder; 2]
                 && matches!(marker.counter.checked_sub(agreed.header().counter), Some(0 | 1))
         });
@@ -106,14 +116,14 @@ impl State {
             // A random start keeps the counters of earlier joins from matching by chance.
             let counter = 1 + (u64::from_be_bytes(ids.draw()) >> 16);
             disk.set_marker(Marker { folder: config.folder, counter })?;
-            Agreed::new(config.folder, counter)
+            Agreed::new(config.folder, counter, PagedMap::new(disk.scratch(), &config.limits))
         };
-        let mut state = Self { was_synced, ..Self::new(agreed) };
+        let mut state = Self { was_synced, ..Self::new(agreed, disk, &config.limits) };
         state.persist(disk)?;
         disk.clear_staged()?;
-        state.read_versions(store)?;
-        let racy = state.trees.agreed.entries().iter().filter(|(_, entry)| entry.racy);
-        state.trees.local.rechecks = racy.map(|(path, _)| (path.clone(), 0)).collect();
+        state.read_versions(config, store)?;
+        let racy = state.trees.agreed.entries().within(None).filter(|(_, _, entry)| entry.racy);
+        state.trees.local.rechecks = racy.map(|(path, ..)| (path, 0)).collect();
         Ok(state)
     }
 
@@ -127,7 +137,7 @@ impl State {
     pub fn persist(&mut self, disk: &mut dyn Disk) -> Result<(), DiskError> {
         match self.trees.agreed.take_write() {
             Some(Write::Append(bytes)) => disk.append_state(&bytes),
-            Some(Write::Replace(bytes)) => disk.replace_state(&bytes),
+            Some(Write::Replace(mut frames)) => disk.replace_state(&mut frames),
             None => Ok(()),
         }
     }
@@ -144,36 +154,64 @@ impl State {
     }
 
     /// Reads all current versions, and the ended and expired ones if the folder is joining.
-    pub fn read_versions(&mut self, store: &mut dyn Store) -> Result<(), StoreError> {
-        self.trees.heads = Heads::default();
+    pub fn read_versions(
+        &mut self,
+        config: &Config,
+        store: &mut dyn Store,
+    ) -> Result<(), StoreError> {
+        self.trees.heads.clear();
         self.trees.ended.clear();
         self.trees.expired.clear();
         self.invalid.clear();
-        store.current(&mut |update| self.update(update))?;
+        store.current(&mut |update| {
+            let unwanted = match &update {
+                Update::Version(it) if self.is_unwanted(config, &it.path, it.kind) => {
+                    Some(it.path.clone())
+                }
+                _ => None,
+            };
+            self.update(update);
+            if let Some(path) = unwanted {
+                self.queue.ready.remove(&path);
+            }
+        })?;
         if self.trees.agreed.header().joining {
-            store
-                .ended(&mut |version| self.remember(version.path.clone(), Summary::of(&version)))?;
-            store.expired(&mut |it| self.trees.expired.extend([(it.fingerprint, it.id)]))?;
+            store.ended(&mut |version| self.remember(&version.path, Summary::of(&version)))?;
+            let expired = &mut self.trees.expired;
+            store.expired(&mut |it| expired.insert(it.fingerprint.as_bytes(), &it.id.0))?;
         }
         let Trees { heads, agreed, .. } = &self.trees;
-        let ended = agreed.entries().iter().filter(|(_, entry)| !heads.contains(entry.version.id));
-        self.queue.ready.extend(ended.map(|(path, _)| path.clone()));
+        let entries = agreed.entries().within(None);
+        let ended = entries.filter(|(path, _, entry)| !heads.contains_near(entry.version.id, path));
+        self.queue.ready.extend(ended.map(|(path, ..)| path));
         Ok(())
     }
 
+    /// Whether a version at `path` needs no examination, because this directory never gets it. Such
+    /// versions can be most of a folder.
+    pub fn is_unwanted(&self, config: &Config, path: &RelPath, kind: Kind) -> bool {
+        (!config.writes_disk() || config.excludes(path, kind) == Some(Reason::NotSelected))
+            && !self.queue.contains(path)
+            && self.trees.agreed.get(path.as_str()).is_none()
+    }
+
     /// Whether a join must wait, because it would compare files with outdated versions.
-    pub fn awaits_history(&mut self, store: &mut dyn Store) -> Result<bool, StoreError> {
+    pub fn awaits_history(
+        &mut self,
+        config: &Config,
+        store: &mut dyn Store,
+    ) -> Result<bool, StoreError> {
         let is_behind = self.trees.agreed.header().joining && store.is_behind()?;
         // The store's changes omit versions that both appeared and expired meanwhile.
         if std::mem::replace(&mut self.is_behind, is_behind) && !is_behind {
-            self.read_versions(store)?;
+            self.read_versions(config, store)?;
         }
         Ok(is_behind)
     }
 
     /// Applies the store's changes.
-    pub fn follow(&mut self, store: &mut dyn Store) -> Result<(), StoreError> {
-        let Some(updates) = store.changes()? else { return self.read_versions(store) };
+    pub fn follow(&mut self, config: &Config, store: &mut dyn Store) -> Result<(), StoreError> {
+        let Some(updates) = store.changes()? else { return self.read_versions(config, store) };
         updates.into_iter().for_each(|update| self.update(update));
         Ok(())
     }
@@ -182,32 +220,26 @@ impl State {
     pub fn learn(&mut self, version: &Version) {
         let summary = Summary::of(version);
         if version.is_current()
-            && self.trees.heads.get(version.id) == Some((&version.path, summary))
+            && self.trees.heads.get(version.id) == Some((version.path.clone(), summary))
             && self.trees.heads.is_private(version.id) == version.private
         {
             return;
         }
         self.forget(version.id);
         if !version.is_current() {
-            return self.remember(version.path.clone(), summary);
+            return self.remember(&version.path, summary);
         }
-        // Both trees share one allocation of the path.
-        let agreed = self.trees.agreed.entries().get_key_value(&version.path);
-        let path = agreed.map_or(&version.path, |(path, _)| path).clone();
-        if agreed.is_none_or(|(_, entry)| !entry.has(&summary)) {
-            self.queue.wake_around(&path);
+        if self.trees.agreed.get(version.path.as_str()).is_none_or(|entry| !entry.has(&summary)) {
+            self.queue.wake_around(&version.path);
         }
-        self.trees.heads.insert(&path, summary);
-        if version.private {
-            self.trees.heads.mark_private(version.id);
-        }
+        self.trees.heads.insert(&version.path, summary, version.private);
     }
 
     /// Records that a version is no longer current.
     pub fn forget(&mut self, id: VersionId) {
         if let Some((path, head)) = self.trees.heads.remove(id) {
             self.queue.wake_around(&path);
-            self.remember(path, head);
+            self.remember(&path, head);
         }
     }
 
@@ -215,10 +247,8 @@ impl State {
     pub fn held(&self) -> impl Iterator<Item = (&RelPath, bool)> {
         let Trees { local, agreed, .. } = &self.trees;
         let missing = agreed.header().local.is_holding().then(|| local.missing());
-        let local = missing.into_iter().flatten().filter(|(path, missing)| {
-            let entry = agreed.get(path.as_str());
-            !missing.confirmed && entry.is_some_and(|entry| !entry.version.is_directory())
-        });
+        let missing = missing.into_iter().flatten();
+        let local = missing.filter(|(_, missing)| !missing.confirmed && !missing.is_directory);
         let incoming = self.queue.held.iter().map(|path| (path, true));
         local.map(|(path, _)| (path, false)).chain(incoming)
     }
@@ -263,12 +293,11 @@ impl State {
     }
 
     fn reasons(&self) -> impl Iterator<Item = (&str, &Reason)> {
-        let heads = &self.trees.heads;
         let waiting = self.queue.waiting.iter();
         let waiting = waiting.filter_map(|(path, wait)| Some((path, wait.reason.as_ref()?)));
-        let unresolved = self.unresolved.iter();
-        let unresolved =
-            unresolved.filter_map(|(id, wait)| Some((heads.get(*id)?.0, wait.reason.as_ref()?)));
+        let unresolved = self.unresolved_paths.iter();
+        let unresolved = unresolved
+            .filter_map(|(id, path)| Some((path, self.unresolved.get(id)?.reason.as_ref()?)));
         let incoming = waiting.chain(unresolved).map(|(path, reason)| (path.as_str(), reason));
         let invalid = self.invalid.iter().map(|(id, reason)| (id.as_str(), reason));
         incoming.chain(self.local_reasons()).chain(invalid)
@@ -304,9 +333,9 @@ impl State {
         }
     }
 
-    fn remember(&mut self, path: RelPath, ended: Summary) {
+    fn remember(&mut self, path: &RelPath, ended: Summary) {
         if self.trees.agreed.header().joining {
-            self.trees.ended.entry(path).or_insert_with(|| Vec::with_capacity(1)).push(ended);
+            self.trees.ended.insert(path, ended);
         }
     }
 }

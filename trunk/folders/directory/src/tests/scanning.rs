@@ -51,8 +51,26 @@ fn a_dry_run_writes_nothing() {
     fs::write(folder.outside.join("a"), "text").unwrap();
     folder.disk = Directory::new(folder.outside.clone(), folder.outside.join("state"));
     assert_eq!(folder.scan(None), ["a File"]);
-    assert_eq!(folder.disk.load_state(), Ok(Vec::new()));
+    assert_eq!(state(&mut folder), "");
     assert_eq!(folder.outside.read_dir().unwrap().count(), 1);
+}
+
+fn state(folder: &mut Fixture) -> String {
+    std::io::read_to_string(folder.disk.load_state().unwrap()).unwrap()
+}
+
+#[test]
+fn a_scratch_file_returns_its_bytes_and_has_no_name() {
+    let mut folder = Fixture::new();
+    folder.disk = Directory::new(folder.outside.clone(), folder.outside.join("state"));
+    let (mut scratch, mut buffer) = (folder.disk.scratch(), [0; 3]);
+    scratch.write(4096, b"two").unwrap();
+    scratch.write(0, b"one").unwrap();
+    scratch.read(4096, &mut buffer).unwrap();
+    assert_eq!(&buffer, b"two");
+    assert_eq!(folder.outside.read_dir().unwrap().count(), 0);
+    scratch.clear();
+    scratch.read(0, &mut buffer).unwrap_err();
 }
 
 #[test]
@@ -60,9 +78,9 @@ fn the_state_is_appended_and_replaced() {
     let mut folder = Fixture::new();
     folder.disk.append_state(b"one").unwrap();
     folder.disk.append_state(b"two").unwrap();
-    assert_eq!(folder.disk.load_state().unwrap(), b"onetwo");
-    folder.disk.replace_state(b"new").unwrap();
-    assert_eq!(folder.disk.load_state().unwrap(), b"new");
+    assert_eq!(state(&mut folder), "onetwo");
+    folder.disk.replace_state(&mut [b"n".to_vec(), b"ew".to_vec()].into_iter()).unwrap();
+    assert_eq!(state(&mut folder), "new");
 }
 
 #[test]

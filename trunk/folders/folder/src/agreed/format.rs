@@ -1,5 +1,6 @@
 //! The state file: a sequence of checksummed frames. See `docs/format/folder-state.md`.
 
+use super::entries::Entries;
 use super::{Entry, Intent, Step};
 use crate::disk::{StageId, Stamp};
 use crate::guard::Guard;
@@ -9,7 +10,7 @@ use rhizome_block::Version;
 use rhizome_files::{Digest, FileId, FolderId, Kind, RelPath, VersionId};
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteArray;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// The entries per frame of a snapshot, which bounds the memory for decoding one.
 const SNAPSHOT_FRAME_ENTRIES: usize = 1024;
@@ -90,32 +91,26 @@ enum WireStep {
     Rename(RelPath),
 }
 
-/// Encodes a whole state file.
-pub(super) fn snapshot(header: &Header, entries: &BTreeMap<RelPath, Entry>) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    let mut records = entries.iter().map(|(path, entry)| (path, Some(entry)));
-    while records.len() > SNAPSHOT_FRAME_ENTRIES {
-        write(&mut bytes, header, records.by_ref().take(SNAPSHOT_FRAME_ENTRIES), false);
-    }
-    write(&mut bytes, header, records, true);
-    bytes
+/// Encodes a whole state file, one frame at a time.
+pub(super) fn snapshot(header: &Header, entries: &Entries) -> impl Iterator<Item = Vec<u8>> {
+    let mut records = entries.within(None).map(|(path, _, entry)| (path, Some(entry)));
+    let frames = entries.len().div_ceil(SNAPSHOT_FRAME_ENTRIES).max(1);
+    (1..=frames)
+        .map(move |at| write(header, records.by_ref().take(SNAPSHOT_FRAME_ENTRIES), at == frames))
 }
 
 /// Encodes one frame of changes.
-pub(super) fn append<'a>(
+pub(super) fn append(
     header: &Header,
-    records: impl Iterator<Item = (&'a RelPath, Option<&'a Entry>)>,
+    records: impl Iterator<Item = (RelPath, Option<Entry>)>,
 ) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    write(&mut bytes, header, records, true);
-    bytes
+    write(header, records, true)
 }
 
-/// Decodes the first frame and advances `bytes` past it, unless it is damaged or unknown.
-pub(super) fn read(bytes: &mut &[u8]) -> Option<Frame> {
-    let (body, rest) = crate::frame::split(bytes)?;
+/// Decodes the first frame, unless it is damaged or unknown.
+pub(super) fn read(bytes: &[u8]) -> Option<Frame> {
+    let (body, _) = crate::frame::split(bytes)?;
     let frame: WireFrame = rhizome_block::decode_own(body).ok()?;
-    *bytes = rest;
     let intent = |(path, entry, step): (_, WireEntry, _)| {
         let step = match step {
             WireStep::Save(from) => Step::Save { from },
@@ -135,12 +130,11 @@ pub(super) fn read(bytes: &mut &[u8]) -> Option<Frame> {
     Some(Frame { header, records: records.collect(), is_complete: frame.complete })
 }
 
-fn write<'a>(
-    bytes: &mut Vec<u8>,
+fn write(
     header: &Header,
-    records: impl Iterator<Item = (&'a RelPath, Option<&'a Entry>)>,
+    records: impl Iterator<Item = (RelPath, Option<Entry>)>,
     complete: bool,
-) {
+) -> Vec<u8> {
     let intent = |intent: &Intent| {
         let step = match intent.step.clone() {
             Step::Save { from } => WireStep::Save(from),
@@ -162,11 +156,13 @@ fn write<'a>(
         complete,
         local: header.local.clone(),
         incoming: header.incoming.clone(),
-        records: records.map(|(path, entry)| (path.clone(), entry.map(WireEntry::from))).collect(),
+        records: records.map(|(path, entry)| (path, entry.as_ref().map(WireEntry::from))).collect(),
         intents: header.intents.iter().filter(|_| complete).map(intent).collect(),
     };
     let body = rhizome_block::encode(&frame).expect("a frame has only strings, bytes and integers");
-    crate::frame::append(bytes, &body);
+    let mut bytes = Vec::new();
+    crate::frame::append(&mut bytes, &body);
+    bytes
 }
 
 impl From<&Entry> for WireEntry {
@@ -211,6 +207,15 @@ mod tests {
     use super::*;
     use crate::agreed::{Agreed, Write};
     use crate::disk::Found;
+    use crate::paged::tests::{Memory, tiny};
+
+    fn empty() -> Agreed {
+        Agreed::new(FolderId([7; 16]), 40, tiny(&Memory::default()))
+    }
+
+    fn decode(mut file: &[u8]) -> Option<Agreed> {
+        Agreed::decode(&mut file, tiny(&Memory::default())).unwrap()
+    }
 
     fn path(text: &str) -> RelPath {
         RelPath::parse(text).unwrap()
@@ -230,13 +235,13 @@ mod tests {
     fn store(agreed: &mut Agreed, file: &mut Vec<u8>) {
         match agreed.take_write().unwrap() {
             Write::Append(bytes) => file.extend(bytes),
-            Write::Replace(bytes) => *file = bytes,
+            Write::Replace(frames) => *file = frames.flatten().collect(),
         }
     }
 
     /// A state, its file, and the length of the file's first frame.
     fn sample() -> (Agreed, Vec<u8>, usize) {
-        let (mut agreed, mut file) = (Agreed::new(FolderId([7; 16]), 40), Vec::new());
+        let (mut agreed, mut file) = (empty(), Vec::new());
         agreed.insert(path("a"), entry(1));
         agreed.insert(path("b/é"), Entry { detached: true, unconfirmed: true, ..entry(2) });
         store(&mut agreed, &mut file);
@@ -263,9 +268,11 @@ mod tests {
     #[test]
     fn version_one_reads_as_it_was_written() {
         let (agreed, file, _) = sample();
-        let mut read =
-            Agreed::decode(&rhizome_fixture::check("folder-state-v1.bin", &file)).unwrap();
-        assert_eq!((read.header(), read.entries()), (agreed.header(), agreed.entries()));
+        let mut read = decode(&rhizome_fixture::check("folder-state-v1.bin", &file)).unwrap();
+        assert_eq!(read.header(), agreed.header());
+        let entries = read.entries().within(None).map(|(path, _, entry)| (path, entry));
+        let detached = Entry { detached: true, unconfirmed: true, ..entry(2) };
+        assert!(entries.eq([(path("b/é"), detached), (path("c"), entry(3).after(&entry(1)))]));
         assert_eq!((read.files(), read.bytes()), (1, 5));
         assert!(read.take_write().is_none());
     }
@@ -277,21 +284,21 @@ mod tests {
             let mut flipped = file.clone();
             flipped[at] ^= 0x80;
             for damaged in [&flipped[..], &file[..at]] {
-                let counter = Agreed::decode(damaged).map(|agreed| agreed.header().counter);
+                let counter = decode(damaged).map(|agreed| agreed.header().counter);
                 assert_eq!(counter, (at >= first).then_some(40), "byte {at}");
             }
         }
-        let mut torn = Agreed::decode(&file[..first + 1]).unwrap();
+        let mut torn = decode(&file[..first + 1]).unwrap();
         assert!(matches!(torn.take_write(), Some(Write::Replace(_))));
     }
 
     #[test]
     fn part_of_a_snapshot_is_no_state_and_one_change_appends_little() {
-        let (mut agreed, mut file) = (Agreed::new(FolderId([7; 16]), 40), Vec::new());
+        let (mut agreed, mut file) = (empty(), Vec::new());
         (0..1500).for_each(|number| agreed.insert(path(&number.to_string()), entry(1)));
         store(&mut agreed, &mut file);
-        assert_eq!(Agreed::decode(&file).unwrap().files(), 1500);
-        assert!(Agreed::decode(&file[..file.len() - 1]).is_none());
+        assert_eq!(decode(&file).unwrap().files(), 1500);
+        assert!(decode(&file[..file.len() - 1]).is_none());
         agreed.insert(path("7"), entry(2));
         assert!(matches!(agreed.take_write(), Some(Write::Append(bytes)) if bytes.len() < 400));
     }

@@ -48,7 +48,7 @@ impl Round<'_> {
             (Apply::Blocked, _) => self.wait(path, None),
             (Apply::Keep, _) if !self.config.saves() => self.wait(path, None),
             (Apply::Adopt(head), Some(old)) => {
-                let entry = Entry::new(head, old.found(), old.racy).after(old);
+                let entry = Entry::new(head, old.found(), old.racy).after(&old);
                 self.agree(path, entry);
                 self.tighten(path, head.id);
                 self.state.queue.waiting.remove(path);
@@ -84,7 +84,7 @@ impl Round<'_> {
     /// Checks that the file at `path` may be replaced: its version has ended, it is no open
     /// database, and it has no write that its stamp hides.
     pub(super) fn check_replaceable(&mut self, path: &RelPath) -> Result<(), Failure> {
-        let Some(entry) = self.state.trees.agreed.get(path.as_str()).cloned() else {
+        let Some(entry) = self.state.trees.agreed.get(path.as_str()) else {
             return Ok(());
         };
         self.check_ended(path, &entry)?;
@@ -94,7 +94,7 @@ impl Round<'_> {
         let heads = &self.state.trees.heads;
         let copy = heads.of_file(FileId::split_from(entry.version.id)).find_map(|id| heads.get(id));
         // The contents stay on the disk until their conflict copy is there.
-        if let Some(copy) = copy.map(|(copy, _)| copy.clone()).filter(|copy| copy != path) {
+        if let Some(copy) = copy.map(|(copy, _)| copy).filter(|copy| copy != path) {
             self.check_written(path, &copy)?;
         }
         let file = LocalFile::at(path, entry.found());
@@ -197,8 +197,8 @@ impl Round<'_> {
         let is_new = |path: &RelPath| trees.agreed.get(path.as_str()).is_none();
         let new = paths.into_iter().flat_map(|path| path.ancestors().chain([path])).filter(is_new);
         let intent = |path: RelPath| {
-            let head = trees.heads.at(path.as_str()).iter().find(|head| head.is_directory())?;
-            let entry = Entry::new(*head, DIRECTORY, false);
+            let head = trees.heads.at(path.as_str()).into_iter().find(Summary::is_directory)?;
+            let entry = Entry::new(head, DIRECTORY, false);
             trees.local.is_clean(&path).then_some(Intent { path, entry, step: Step::Directory })
         };
         new.collect::<BTreeSet<_>>().into_iter().filter_map(intent).collect()
@@ -263,7 +263,7 @@ impl Round<'_> {
         let mut entry = Entry::new(head, found, false);
         let old = self.state.trees.agreed.get(path.as_str());
         if let Some(old) = old.filter(|old| version.parents == [old.version.id]) {
-            entry = entry.after(old);
+            entry = entry.after(&old);
         }
         Ok(Intent { path: path.clone(), entry, step: Step::Write(id) })
     }

@@ -85,7 +85,7 @@ impl Round<'_> {
     /// version that the user has not seen is written there, unless the directory only sends.
     fn version_to_end(&self, path: &RelPath) -> Option<VersionId> {
         let trees = &self.state.trees;
-        let id = trees.parent(path, trees.agreed.get(path.as_str())?).id;
+        let id = trees.parent(path, &trees.agreed.get(path.as_str())?).id;
         (trees.heads.contains(id) && self.config.spreads_deletions()).then_some(id)
     }
 
@@ -111,7 +111,7 @@ impl Round<'_> {
                 continue;
             };
             counted += u64::from(!entry.version.is_directory() && !missing.confirmed);
-            let entry = Entry { version: Summary { id, ..entry.version }, ..entry.clone() };
+            let entry = Entry { version: Summary { id, ..entry.version }, ..entry };
             let intent = Intent { path: path.clone(), entry, step: Step::End };
             changes.push((intent, Change { add: Vec::new(), end: vec![id] }));
             trees.local.remove_missing(path);

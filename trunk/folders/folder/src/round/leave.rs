@@ -43,7 +43,7 @@ impl Round<'_> {
         }
         // A removal that was not recorded would look like the user's deletion.
         let removal = |path: &RelPath| {
-            let entry = self.state.trees.agreed.get(path.as_str())?.clone();
+            let entry = self.state.trees.agreed.get(path.as_str())?;
             Some(Intent { path: path.clone(), entry, step: Step::Remove })
         };
         let intents = renames.iter().cloned().chain(removals.iter().filter_map(removal));
@@ -78,7 +78,7 @@ impl Round<'_> {
     fn plan_leaving(&mut self, path: &RelPath, steps: &mut Steps) -> Result<(), Failure> {
         self.check_replaceable(path)?;
         let plan = self.state.trees.apply(path, self.config.space);
-        let Some(entry) = self.state.trees.agreed.get(path.as_str()).cloned() else {
+        let Some(entry) = self.state.trees.agreed.get(path.as_str()) else {
             return Ok(());
         };
         match plan {

@@ -30,7 +30,7 @@ impl Round<'_> {
     ) -> Result<Option<Version>, StoreError> {
         let LocalFile { path, found, .. } = file;
         let heads = &self.state.trees.heads;
-        let &[head] = heads.at(path.as_str()) else { return Ok(None) };
+        let [head] = heads.at(path.as_str())[..] else { return Ok(None) };
         if !self.state.was_synced
             || !self.config.saves()
             || !self.config.writes_disk()

@@ -24,7 +24,7 @@ impl Contest {
 impl Round<'_> {
     /// Resolves one batch of contests that have no version in common.
     pub(super) fn resolve(&mut self) -> Result<(), Pause> {
-        self.state.follow(self.store)?;
+        self.state.follow(self.config, self.store)?;
         if std::mem::take(&mut self.requests.contents_arrived) {
             self.state.queue.wake(Wait::is_for_content);
             self.state.unresolved.values_mut().for_each(|wait| wait.retry_ms = self.now_ms);
@@ -59,6 +59,8 @@ impl Round<'_> {
         let mut contests = self.state.trees.heads.contests();
         let lowers: BTreeSet<_> = contests.iter().map(|contest| contest.ids()[0]).collect();
         self.state.unresolved.retain(|id, _| lowers.contains(id));
+        let with_path = |id: &VersionId| Some((*id, self.state.trees.heads.get(*id)?.0));
+        self.state.unresolved_paths = self.state.unresolved.keys().filter_map(with_path).collect();
         let wait = |contest: &Contest| self.state.unresolved.get(&contest.ids()[0]);
         let is_due = |contest: &Contest| wait(contest).is_none_or(|it| it.retry_ms <= self.now_ms);
         contests.retain(|contest| !self.config.read_only && is_due(contest));

@@ -9,7 +9,7 @@ use crate::plan::{RENAME_CANDIDATES_MAX, Save, Trees};
 use crate::report::{Pause, Reason};
 use crate::scope::{IGNORE_FILE, is_open_database};
 use crate::store::{Change, Lookup, StoreError};
-use crate::tree::{ancestors, below};
+use crate::tree::ancestors;
 use rhizome_files::{BlobRef, Digest, FileId, Kind, RelPath, UNTIL_MAX, Version, VersionId};
 
 impl Round<'_> {
@@ -92,10 +92,10 @@ impl Round<'_> {
             file.upload(self.disk, self.store, self.observer)?
         };
         let racy = racy_until_ms(found.stamp, self.now_ms, &self.config.limits).is_some();
-        let old = self.state.trees.agreed.get(path.as_str()).cloned();
+        let old = self.state.trees.agreed.get(path.as_str());
         if changed.joining && !self.state.trees.agreed.header().joining {
             self.state.trees.agreed.header_mut().joining = true;
-            self.state.read_versions(self.store)?;
+            self.state.read_versions(self.config, self.store)?;
         }
         if changed.joining {
             self.state.trees.recall_expired(file, sha256, self.store)?;
@@ -167,7 +167,7 @@ impl Round<'_> {
             return if is_there { Ok(()) } else { Err(Failure::Changed) };
         }
         // A file that replaced a directory waits for the deletion of the files that were in it.
-        if below(self.state.trees.agreed.entries(), path).next().is_some() {
+        if self.state.trees.agreed.entries().below(path).next().is_some() {
             changed.ready_ms = self.now_ms + self.config.limits.quiet_ms.max(1);
             return Err(Failure::Cancelled);
         }
@@ -225,7 +225,7 @@ impl Round<'_> {
         let (found, limits) = (changed.found, &self.config.limits);
         let from = if let Save::Rename(from) = plan { Some(from.clone()) } else { None };
         let old_path = from.as_ref().unwrap_or(path);
-        let old = self.state.trees.agreed.get(old_path.as_str()).cloned();
+        let old = self.state.trees.agreed.get(old_path.as_str());
         let parent = old.as_ref().map(|old| self.state.trees.parent(old_path, old));
         let mut version = Version {
             id: self.draw_version_id(),

@@ -2,13 +2,14 @@
 
 use super::Round;
 use crate::agreed::Agreed;
+use crate::agreed::entries::EntrySet;
 use crate::config::Config;
 use crate::disk::{Disk, DiskError, Found, Scanned};
 use crate::local::{Changed, Force, Missing};
 use crate::plan::Trees;
 use crate::report::{Observer, Pause, Progress, Reason};
 use crate::scope::{database_of, is_journal};
-use crate::tree::{ancestors, covering, take_within, within};
+use crate::tree::{ancestors, covering, take_within};
 use rhizome_files::{Kind, RelPath};
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -16,8 +17,8 @@ use std::ops::ControlFlow;
 /// The result of one scan.
 #[derive(Default)]
 pub(crate) struct Listing {
-    /// The agreed paths that exist, in order.
-    present: Vec<RelPath>,
+    /// The agreed paths that exist.
+    present: EntrySet,
     pub changed: BTreeMap<RelPath, Found>,
     pub opaque: BTreeMap<RelPath, Reason>,
     logs: BTreeMap<RelPath, RelPath>,
@@ -45,8 +46,7 @@ impl Listing {
             is_cancelled |= observer.is_cancelled();
             if is_cancelled { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
         })?;
-        let Self { present, changed, opaque, logs, .. } = &mut listing;
-        present.sort_unstable();
+        let Self { changed, opaque, logs, .. } = &mut listing;
         let journals = changed
             .iter()
             .filter(|(path, found)| found.kind == Kind::File && is_journal(disk, path));
@@ -76,8 +76,8 @@ impl Listing {
                     self.opaque.extend(is_top(&path).then_some((path, reason)));
                 }
                 None => {
-                    let entry = agreed.entries().get_key_value(&path);
-                    self.present.extend(entry.map(|(path, _)| path.clone()));
+                    let entry = agreed.entries().get(path.as_str());
+                    entry.iter().for_each(|(id, _)| self.present.insert(*id));
                     if !entry.is_some_and(|(_, entry)| entry.matches(&found)) {
                         self.changed.insert(path, found);
                     } else if found.kind == Kind::Directory && found.private == Some(true) {
@@ -175,30 +175,38 @@ impl Round<'_> {
 
         self.record_missing(root, &present);
         self.record_changed(root, changed);
-        let Trees { heads, agreed, .. } = &self.state.trees;
-        let agrees = |path: &RelPath| match (heads.at(path.as_str()), agreed.get(path.as_str())) {
-            ([head], Some(entry)) => entry.has(head),
-            _ => false,
-        };
-        let paths = within(heads.paths(), root).map(|(path, _)| path);
-        let paths = paths.chain(within(agreed.entries(), root).map(|(path, _)| path));
-        let queue = &mut self.state.queue;
-        let differing = paths.filter(|path| !agrees(path) && !queue.waiting.contains_key(*path));
-        queue.ready.extend(differing.cloned());
+        self.queue_differences(root);
         Ok(true)
     }
 
-    fn record_missing(&mut self, root: Option<&RelPath>, present: &[RelPath]) {
+    /// Queues the paths at which the current versions and the agreed tree differ.
+    fn queue_differences(&mut self, root: Option<&RelPath>) {
+        let state = &*self.state;
+        let Trees { heads, agreed, .. } = &state.trees;
+        let changed = heads.within(root).filter(|(path, heads)| {
+            match (&heads[..], agreed.get(path.as_str())) {
+                ([head], Some(entry)) => !entry.has(head),
+                _ => !heads.iter().all(|head| state.is_unwanted(self.config, path, head.kind)),
+            }
+        });
+        let entries = agreed.entries().within(root).map(|(path, ..)| path);
+        let ended = entries.filter(|path| heads.at(path.as_str()).is_empty());
+        let paths = changed.map(|(path, _)| path).chain(ended);
+        let paths = Vec::from_iter(paths.filter(|path| !state.queue.waiting.contains_key(path)));
+        self.state.queue.ready.extend(paths);
+    }
+
+    fn record_missing(&mut self, root: Option<&RelPath>, present: &EntrySet) {
         let Trees { local, agreed, .. } = &mut self.state.trees;
         let before = local.take_missing(root);
         let (mut toggled, mut forgotten) = (Vec::new(), Vec::new());
-        for (path, entry) in within(agreed.entries(), root) {
-            let kind = entry.version.kind;
+        for (path, id, entry) in agreed.entries().within(root) {
+            let (path, kind) = (&path, entry.version.kind);
             if let Some((_, reason)) = covering(&local.opaque, path) {
                 toggled.extend(
                     (reason.is_exclusion() && !entry.detached).then(|| (path.clone(), true)),
                 );
-            } else if present.binary_search(path).is_ok() {
+            } else if present.contains(id) {
                 toggled.extend(entry.detached.then(|| (path.clone(), false)));
                 if entry.racy {
                     local.rechecks.entry(path.clone()).or_insert(self.now_ms);
@@ -210,8 +218,9 @@ impl Round<'_> {
                 forgotten.push(path.clone());
             } else {
                 let ready_ms = self.now_ms + self.config.limits.quiet_ms;
-                let sha256 = entry.version.sha256;
-                let new = Missing { sha256, ready_ms, confirmed: false, searched: false };
+                let (sha256, is_directory) = (entry.version.sha256, kind == Kind::Directory);
+                let new =
+                    Missing { sha256, is_directory, ready_ms, confirmed: false, searched: false };
                 local.insert_missing(path.clone(), before.get(path).copied().unwrap_or(new));
             }
         }

@@ -24,7 +24,7 @@ impl Round<'_> {
     /// low id too, if it came from this directory before its name was reused.
     pub(super) fn take_name(&mut self, change: &mut Change) -> Result<(), StoreError> {
         let (saved, heads) = (&change.add[0], &self.state.trees.heads);
-        let &[rival] = heads.at(saved.path.as_str()) else { return Ok(()) };
+        let [rival] = heads.at(saved.path.as_str())[..] else { return Ok(()) };
         // Empty files, ignore rules and versions of one file have their own resolutions.
         if [saved.kind, rival.kind].contains(&Kind::Directory)
             || saved.size == 0
@@ -45,7 +45,7 @@ impl Round<'_> {
 
     /// Lists an incoming change instead of applying it, if the path is on this disk.
     pub(super) fn decline(&mut self, path: &RelPath) -> Result<(), Pause> {
-        let Some(entry) = self.state.trees.agreed.get(path.as_str()).cloned() else {
+        let Some(entry) = self.state.trees.agreed.get(path.as_str()) else {
             self.state.queue.waiting.remove(path);
             return Ok(());
         };

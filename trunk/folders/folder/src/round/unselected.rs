@@ -43,8 +43,7 @@ impl Round<'_> {
     /// Whether a current version has the file's size and time. A new join has no entries to go by.
     fn resembles_version(&mut self, path: &RelPath, found: Found) -> Result<bool, Pause> {
         let on_disk = (found.kind, found.stamp.size, found.stamp.mtime_ns.div_euclid(NS_PER_MS));
-        let heads = self.state.trees.heads.at(path.as_str()).to_vec();
-        for head in heads {
+        for head in self.state.trees.heads.at(path.as_str()) {
             if self.version(head.id)?.is_some_and(|it| (it.kind, it.size, it.mtime_ms) == on_disk) {
                 return Ok(true);
             }

@@ -5,11 +5,12 @@ use crate::world::{Call, Handle, World, crash, trace};
 use rhizome_files::{Kind, RelPath};
 use rhizome_folder::{
     Attributes, Disk, DiskError, Displaced, DisplacedId, Expected, Found, Marker, Reason, Scanned,
-    Source, StageId, Stamp,
+    Scratch, Source, StageId, Stamp,
 };
 use std::cell::RefMut;
-use std::io::Read;
+use std::io::{Cursor, Read};
 use std::ops::ControlFlow;
+use std::sync::Arc;
 
 fn failure(why: &str) -> DiskError {
     DiskError::Other(why.to_owned())
@@ -115,8 +116,14 @@ impl Disk for Handle<'_> {
         Ok(())
     }
 
-    fn load_state(&mut self) -> Result<Vec<u8>, DiskError> {
-        Ok(self.enter(Call::Read).map_err(failure)?.devices[self.device].state.clone())
+    fn load_state(&mut self) -> Result<Box<dyn Read>, DiskError> {
+        let world = self.enter(Call::Read).map_err(failure)?;
+        Ok(Box::new(Cursor::new(world.devices[self.device].state.clone())))
+    }
+
+    fn scratch(&mut self) -> Box<dyn Scratch> {
+        let shared = Arc::clone(&self.world.borrow().scratch);
+        Box::new(crate::scratch::File { shared, bytes: Vec::new() })
     }
 
     fn append_state(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
@@ -132,12 +139,12 @@ impl Disk for Handle<'_> {
         if is_full { Err(DiskError::Full) } else { Ok(()) }
     }
 
-    fn replace_state(&mut self, bytes: &[u8]) -> Result<(), DiskError> {
+    fn replace_state(&mut self, parts: &mut dyn Iterator<Item = Vec<u8>>) -> Result<(), DiskError> {
         let device = &mut self.enter(Call::Write).map_err(failure)?.devices[self.device];
         if device.pod_full {
             return Err(DiskError::Full);
         }
-        device.state = bytes.to_vec();
+        device.state = parts.flatten().collect();
         Ok(())
     }
 

@@ -14,6 +14,7 @@ mod plan;
 mod rng;
 mod rules;
 mod run;
+mod scratch;
 mod store;
 mod user;
 mod volume;
@@ -98,6 +99,21 @@ fn random_seeds_keep_the_invariants() {
 #[test]
 fn regression_seeds_keep_the_invariants() {
     check(REGRESSIONS.iter().copied().map(Plan::of));
+}
+
+#[test]
+fn failing_scratch_files_keep_the_invariants() {
+    let plan = |seed| Plan { scratch_fails: true, ..Plan::of(seed).paged() };
+    let failed_reads: u64 = (0..5).map(|seed| run(&plan(seed), false).failed_reads).sum();
+    assert!(failed_reads > 10, "only {failed_reads} reads failed");
+    check(seeds(0..if is_long() { 500 } else { 12 }).map(plan));
+}
+
+#[test]
+fn paging_does_not_change_a_run() {
+    for seed in [2, 4] {
+        assert!(run(&Plan::of(seed), true).trace == run(&Plan::of(seed).paged(), true).trace);
+    }
 }
 
 #[test]

@@ -65,10 +65,14 @@ pub struct Plan {
     pub notes: bool,
     /// Whether `Store::changes` leaves out the engine's own commits.
     pub omits_own_changes: bool,
+    /// Whether `Store::changes` sometimes makes the engine read all versions again.
+    pub loses_track: bool,
     /// Crash at this one of the run's crash points.
     pub crash_at: Option<u64>,
     /// Whether the store has the planted bug.
     pub wrong_parent: bool,
+    /// Whether reads and writes of scratch files can fail.
+    pub scratch_fails: bool,
 }
 
 impl Plan {
@@ -100,7 +104,7 @@ impl Plan {
         if rng.one_in(3) {
             limits.batch_files_max = 1 + rng.below(3);
         }
-        Self {
+        let plan = Self {
             seed,
             takes_turns,
             drawn: faults.clone(),
@@ -111,8 +115,16 @@ impl Plan {
             limits,
             notes: rng.one_in(4),
             omits_own_changes: rng.one_in(2),
+            loses_track: true,
             crash_at: None,
             wrong_parent: false,
-        }
+            scratch_fails: false,
+        };
+        if seed % 2 == 1 { plan.paged() } else { plan }
+    }
+
+    /// The same run, with trees that hardly fit into memory.
+    pub fn paged(self) -> Self {
+        Self { limits: Limits { page_bytes: 256, cached_pages_max: 2, ..self.limits }, ..self }
     }
 }

@@ -4,6 +4,7 @@ mod behind;
 mod deletions;
 mod expired;
 mod files;
+mod growth;
 mod joins;
 mod modes;
 mod moves;

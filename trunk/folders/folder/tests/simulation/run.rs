@@ -24,6 +24,8 @@ pub struct Outcome {
     pub trace: Vec<String>,
     /// The crash points that the steps passed, without those of settling.
     pub crash_points: Vec<u64>,
+    /// The reads of scratch files that failed or were damaged.
+    pub failed_reads: u64,
 }
 
 pub fn run(plan: &Plan, traces: bool) -> Outcome {
@@ -41,8 +43,9 @@ pub fn run(plan: &Plan, traces: bool) -> Outcome {
         )
     });
     let crash_points = run.crash_points;
-    let trace = world.into_inner().trace;
-    Outcome { violation, trace: trace.unwrap_or_default(), crash_points }
+    let World { trace, scratch, .. } = world.into_inner();
+    let failed_reads = scratch.lock().unwrap().failed_reads;
+    Outcome { violation, trace: trace.unwrap_or_default(), crash_points, failed_reads }
 }
 
 struct Run<'a> {
@@ -138,6 +141,9 @@ impl Run<'_> {
             engine.decide(decision);
         }
         world.devices[device].woken = false;
+        let fails = self.plan.scratch_fails && world.faulty;
+        world.scratch.lock().unwrap().faults =
+            fails.then(|| Rng::new(!self.plan.seed, world.now_ms));
         let (started_ms, clock_ms) = (world.now_ms, world.clock_ms(device));
         drop(world);
         let mut disk = Handle { world: self.world, device };

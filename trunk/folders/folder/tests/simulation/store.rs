@@ -60,7 +60,7 @@ impl Store for Handle<'_> {
     fn changes(&mut self) -> Result<Option<Vec<Update>>, StoreError> {
         let world = &mut *self.pod(Call::Read)?;
         let replica = &mut world.network.replicas[self.device];
-        if world.rng.one_in(30) {
+        if world.rng.one_in(30) && world.plan.loses_track {
             replica.changed = None;
         }
         let Some(changed) = replica.changed.as_mut().map(std::mem::take) else { return Ok(None) };

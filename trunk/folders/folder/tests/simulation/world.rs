@@ -5,12 +5,14 @@ use crate::network::{HOST, Network, Replica};
 use crate::oracle::Oracle;
 use crate::plan::{Fault, Plan};
 use crate::rng::Rng;
+use crate::scratch::Shared;
 use crate::volume::{Bytes, Files, Volume};
 use rhizome_block::Cid;
 use rhizome_files::{FolderId, RelPath};
 use rhizome_folder::{Marker, Report};
 use std::cell::{RefCell, RefMut};
 use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
 
 pub const NAMES: [&str; 4] = ["laptop", "desk", "tablet", "host"];
 pub const FOLDER: FolderId = FolderId([1; 16]);
@@ -87,6 +89,7 @@ pub struct World {
     /// How many points the engines have passed at which a crash would leave a distinct state.
     pub crash_points: u64,
     pub trace: Option<Vec<String>>,
+    pub scratch: Arc<Mutex<Shared>>,
     follows_write: bool,
     numbers: u64,
 }
@@ -126,6 +129,7 @@ impl World {
             writes: 0,
             crash_points: 0,
             trace: traces.then(Vec::new),
+            scratch: Arc::default(),
             follows_write: false,
             numbers: 0,
         }
