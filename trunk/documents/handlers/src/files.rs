@@ -10,6 +10,7 @@ mod expire;
 pub(crate) mod folders;
 mod lifecycle;
 mod lineage;
+mod lookups;
 mod notes;
 pub(crate) mod restore;
 mod versions;

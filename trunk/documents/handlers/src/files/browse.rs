@@ -34,7 +34,7 @@ pub async fn list(context: &dyn Context, request: ListRequest) -> Result<Page, A
     // The cursor is the first path of the page.
     let start = request.after.as_deref().unwrap_or_default().max(prefix.as_str());
     let mut page = Page::default();
-    versions.scan(start, end.as_deref(), &mut |version| {
+    versions.scan(start, end.as_deref(), request.at_ms.is_none(), &mut |version| {
         if !is_live(&version, request.at_ms) {
             return Ok(Next::Continue);
         }

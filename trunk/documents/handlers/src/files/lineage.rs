@@ -56,14 +56,44 @@ pub(super) fn deleted(
     versions: Versions<'_>,
     scope: Option<&RelPath>,
 ) -> Result<Vec<Version>, ApiError> {
+    let mut found = None;
+    // A browser would have to keep the indexes for lookups in memory.
+    if !cfg!(target_family = "wasm") {
+        let mut is_complete = false;
+        let ended = without_successor(versions, scope, &mut |visit| {
+            versions.try_each_ended(visit).map(|is_done| is_complete = is_done)
+        })?;
+        if is_complete {
+            found = versions.try_keep_deleted(ended)?;
+        }
+    }
+    let mut found = match found {
+        Some(found) => found,
+        None => without_successor(versions, scope, &mut |visit| {
+            versions.each(&mut |version| version.into_iter().for_each(&mut *visit))
+        })?,
+    };
+    found.shared_sort_by(|a, b| (&a.path, b.until_ms, a.id).cmp(&(&b.path, a.until_ms, b.id)));
+    found.dedup_by(|older, newer| older.path == newer.path);
+    Ok(found)
+}
+
+/// Visits some versions of a folder.
+type Each<'a> = dyn FnMut(&mut dyn FnMut(Version)) -> Result<(), ApiError> + 'a;
+
+/// The ended versions within `scope` that are deleted, as far as the notes and `each` can tell.
+fn without_successor(
+    versions: Versions<'_>,
+    scope: Option<&RelPath>,
+    each: &mut Each<'_>,
+) -> Result<Vec<Version>, ApiError> {
     // `used_ids` holds parents, and with `true` the files that exist.
     let (mut ended, mut used_ids, mut used_paths) = (Vec::new(), Vec::new(), Vec::new());
     notes::each(versions, &mut |note| {
         used_ids.push((true, note.file.0));
         used_paths.extend(note.path);
     })?;
-    versions.each(&mut |version| {
-        let Ok(version) = version else { return };
+    each(&mut |version| {
         used_ids.extend(version.parents.iter().map(|parent| (false, parent.0)));
         if version.is_current() {
             used_ids.push((true, version.file.0));
@@ -79,8 +109,6 @@ pub(super) fn deleted(
             && used_ids.binary_search(&(true, version.file.0)).is_err()
             && used_paths.binary_search(&version.path).is_err()
     });
-    ended.shared_sort_by(|a, b| a.path.cmp(&b.path).then(b.until_ms.cmp(&a.until_ms)));
-    ended.dedup_by(|older, newer| older.path == newer.path);
     Ok(ended)
 }
 

@@ -1,10 +1,11 @@
 //! Reads the version documents of one folder: all of them, by id, or in path order.
 //!
-//! Reads by path use one field index, on `path`, which the first such read starts to build.
+//! Reads by path use a field index, which the first such read starts to build: on `until` and
+//! `path` for current versions, and on `path` for earlier ones.
 
 use crate::{Platform, Rows};
 use rhizome_api::{ApiError, Problem};
-use rhizome_doc::{Cursor, Direction, Doc, Documents, Query, Record};
+use rhizome_doc::{Cursor, Direction, Doc, Documents, Operator, Query, Record};
 use rhizome_files::{APP, DecodeError, FolderId, Kind, RelPath, Version, VersionId};
 use rhizome_request::api_error;
 use rhizome_request::walk::Walk;
@@ -118,12 +119,7 @@ impl<'a> Versions<'a> {
     ///
     /// Fails if the index is unreadable.
     pub fn at(self, path: &RelPath) -> Result<Vec<Version>, ApiError> {
-        let mut found = Vec::new();
-        self.scan(path.as_str(), Some(&format!("{path}\0")), &mut |version| {
-            found.push(version);
-            Ok(Next::Continue)
-        })?;
-        Ok(found)
+        self.collect(path.as_str(), &format!("{path}\0"), false)
     }
 
     pub(super) fn replica(self) -> &'a dyn Platform {
@@ -153,7 +149,7 @@ impl<'a> Versions<'a> {
         path: &RelPath,
         at_ms: Option<u64>,
     ) -> Result<Vec<Version>, ApiError> {
-        let mut found = self.at(path)?;
+        let mut found = self.collect(path.as_str(), &format!("{path}\0"), at_ms.is_none())?;
         found.retain(|version| is_live(version, at_ms));
         Ok(found)
     }
@@ -161,17 +157,15 @@ impl<'a> Versions<'a> {
     /// The current versions at or below `path`, in path order.
     pub(super) fn current_within(self, path: &RelPath) -> Result<Vec<Version>, ApiError> {
         let mut found = self.live_at(path, None)?;
-        self.scan(&format!("{path}/"), Some(&end_of(path.as_str())), &mut |version| {
-            found.extend(Some(version).filter(Version::is_current));
-            Ok(Next::Continue)
-        })?;
+        found.extend(self.collect(&format!("{path}/"), &end_of(path.as_str()), true)?);
         Ok(found)
     }
 
     /// Whether anything below `path` is current, or was at `at_ms`.
     pub(super) fn has_children(self, path: &RelPath, at_ms: Option<u64>) -> Result<bool, ApiError> {
         let mut is_found = false;
-        self.scan(&format!("{path}/"), Some(&end_of(path.as_str())), &mut |version| {
+        let (from, to) = (format!("{path}/"), end_of(path.as_str()));
+        self.scan(&from, Some(&to), at_ms.is_none(), &mut |version| {
             is_found = is_live(&version, at_ms);
             Ok(if is_found { Next::Stop } else { Next::Continue })
         })?;
@@ -189,20 +183,28 @@ impl<'a> Versions<'a> {
         Ok(())
     }
 
+    fn collect(self, from: &str, to: &str, only_current: bool) -> Result<Vec<Version>, ApiError> {
+        let mut found = Vec::new();
+        self.scan(from, Some(to), only_current, &mut |version| {
+            found.push(version);
+            Ok(Next::Continue)
+        })?;
+        Ok(found)
+    }
+
     /// Visits the valid versions with `from <= path < to`, by path and then by id.
     pub(super) fn scan(
         self,
         from: &str,
         to: Option<&str>,
+        only_current: bool,
         visit: &mut dyn FnMut(Version) -> Result<Next, ApiError>,
     ) -> Result<(), ApiError> {
         let cursor = |text: &str, inclusive| Cursor { values: vec![text.into()], inclusive };
-        let order = [rhizome_request::field("path")?, FieldPath::document_id()];
         let mut query = Query {
-            order: order.map(|field| (field, Direction::Ascending)).into(),
             start: Some(cursor(from, true)),
             end: to.map(|to| cursor(to, false)),
-            ..Query::of(self.folder.versions())
+            ..self.by_path(only_current)?
         };
         let (mut floor, mut limit) = (String::new(), PAGE_DOCUMENTS_MIN);
         loop {
@@ -210,6 +212,7 @@ impl<'a> Versions<'a> {
             let (page, is_indexed) = self.query(&query)?;
             for document in &page {
                 match Self::decode(&document.path, &document.fields) {
+                    Ok(version) if only_current && !version.is_current() => {}
                     Ok(version) if version.path.as_str() >= floor.as_str() => {
                         match visit(version)? {
                             Next::Continue => {}
@@ -238,8 +241,20 @@ impl<'a> Versions<'a> {
         }
     }
 
+    /// The query for all documents in path order. With `only_current`, it may omit ended versions.
+    fn by_path(self, only_current: bool) -> Result<Query, ApiError> {
+        // No release writes a greater `until`, but such a version would be current too.
+        let greater = Query { limit: Some(1), ..self.by_until(Operator::Greater)? };
+        if only_current && self.query(&greater)?.0.is_empty() {
+            return self.by_until(Operator::Equal);
+        }
+        let order = [rhizome_request::field("path")?, FieldPath::document_id()];
+        let order = order.map(|field| (field, Direction::Ascending)).into();
+        Ok(Query { order, ..Query::of(self.folder.versions()) })
+    }
+
     /// The results of a query, and whether a field index answered it.
-    fn query(self, query: &Query) -> Result<(Vec<Arc<Doc>>, bool), ApiError> {
+    pub(super) fn query(self, query: &Query) -> Result<(Vec<Arc<Doc>>, bool), ApiError> {
         let documents = self.replica.documents(APP);
         let found = self.replica.blocking(|| {
             let (index, plan) = self.replica.prepare_query(&documents, query)?;
