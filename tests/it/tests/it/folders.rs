@@ -22,6 +22,7 @@ mod notes;
 mod old_copies;
 mod pin_packs;
 mod private;
+mod reads;
 mod recovery;
 mod replicas;
 mod selection;

@@ -17,7 +17,7 @@ async fn restart_with(cloud: &mut Node, settings: &str) {
     cloud.start().await;
 }
 
-fn metric(cloud: &Node, series: &str) -> u64 {
+pub fn metric(cloud: &Node, series: &str) -> u64 {
     let (mut stream, mut text) = (TcpStream::connect(cloud.listen).unwrap(), String::new());
     stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: pod\r\nConnection: close\r\n\r\n").unwrap();
     stream.read_to_string(&mut text).unwrap();

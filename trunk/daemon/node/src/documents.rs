@@ -16,6 +16,7 @@
 //! What a document is, and how changes merge, is `trunk/documents/doc`'s.
 
 pub mod attachments;
+mod counted;
 pub mod edit_lock;
 pub mod explain;
 pub mod field_indexes;

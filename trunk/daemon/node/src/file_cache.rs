@@ -40,13 +40,15 @@ mod settings;
 mod source;
 pub(crate) mod supply;
 mod transit;
+mod version_search;
 
 pub use availability::fetch_files;
 pub use backups::read as read_from_backups;
 pub use directory_only::{directory_only, list_directory_only};
 pub use evacuate::{evacuate, last_copies, removal_caution};
 pub use exposure::{
-    Exposure, Storage, are_overwritten, count_missing, count_missing_current, list_overwritten,
+    Exposure, Storage, are_overwritten, count_missing, count_missing_current, each_lacking,
+    list_overwritten,
 };
 pub use fetch::{await_blocks, fetch_blocks, read_blocks};
 pub use file_scans::Derived;

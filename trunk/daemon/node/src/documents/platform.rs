@@ -1,5 +1,6 @@
 //! An open identity as the [`Platform`] of `trunk/documents/handlers`.
 
+use crate::documents::counted::Counted;
 use crate::documents::writes;
 use crate::identity::facts::Facts;
 use crate::identity::handle::{AskError, EditError, WriteDone};
@@ -46,11 +47,11 @@ impl Platform for Identity {
     }
 
     fn snapshot(&self, rows: Rows) -> Snapshot<'_> {
-        Box::new(match rows {
+        Box::new(Counted::new(match rows {
             Rows::Documents => self.handle.all_documents(),
             Rows::WithCommitted => self.handle.listeners.barrier.with_committed(self.index()),
             Rows::All => self.handle.point_in_time(),
-        })
+        }))
     }
 
     fn documents(&self, app: &str) -> Documents {
@@ -64,7 +65,7 @@ impl Platform for Identity {
     ) -> Result<(Snapshot<'_>, Plan), AnswerError> {
         let index = self.handle.for_query(documents, query)?;
         let plan = self.handle.plan_in(&index, documents, query)?;
-        Ok((Box::new(index), plan))
+        Ok((Box::new(Counted::new(index)), plan))
     }
 
     fn refold_for<'a>(

@@ -3,6 +3,7 @@
 
 use super::arrivals::expects_sets;
 use super::repairs::{Corruption, corrupt_peers, is_stored};
+use super::version_search::VersionSearch;
 use super::{Derived, FileScans, Holders, Placement, directory_only, present_files};
 use crate::Identity;
 use crate::documents::totals::Totals;
@@ -147,8 +148,9 @@ impl<'a> Exposure<'a> {
         Ok(Self { identity, facts, inputs, revision, remote, all, missing, directory_only })
     }
 
-    /// Visits the current versions of the `wanted` folders. The same pass serves the next
-    /// [`count_missing_current`].
+    /// Visits the current versions of the `wanted` folders that no other device stores, and
+    /// possibly others. With `or_one`, it includes those that are stored on one other device only.
+    /// The same pass serves the next [`count_missing_current`].
     ///
     /// # Errors
     ///
@@ -156,9 +158,12 @@ impl<'a> Exposure<'a> {
     pub fn each_current(
         &self,
         wanted: &[FolderId],
+        or_one: bool,
         visit: &mut dyn FnMut(FolderId, &Version),
     ) -> Result<(), ApiError> {
-        let count = pass(self.identity, &self.missing, wanted, visit)?;
+        let here = self.all.iter().flat_map(|all| all.scarce(false));
+        let scarce = self.remote.scarce(or_one).chain(here).take_while(|_| !wanted.is_empty());
+        let count = pass(self.identity, &self.missing, scarce, wanted, visit)?;
         scans(self.identity).put(self.revision, MISSING_CURRENT, count);
         Ok(())
     }
@@ -252,7 +257,7 @@ impl<'a> Exposure<'a> {
 /// Fails if the index is unreadable.
 pub fn count_missing_current(identity: &Identity, facts: &Facts) -> Result<u64, ApiError> {
     scans(identity).get(MISSING_CURRENT, || {
-        let value = pass(identity, &missing(identity, facts)?.0, &[], &mut |_, _| {})?;
+        let value = count_current(identity, &missing(identity, facts)?.0)?;
         Ok(Derived { value, is_perishable: false })
     })
 }
@@ -271,7 +276,7 @@ pub fn are_overwritten(
     let directory_only = super::directory_only::listed_by(identity, facts.me, roots, |_| true)?;
     let deleted = super::references::only_in_deleted_folders(identity, roots)?;
     Ok(roots.iter().all(|root| directory_only.contains_key(root) || deleted.contains(root))
-        && pass(identity, roots, &[], &mut |_, _| {})? == 0)
+        && count_current(identity, roots)? == 0)
 }
 
 /// Lists the missing attachments as overwritten, except `elsewhere`, if all of them are old
@@ -286,7 +291,7 @@ pub async fn list_overwritten(
 ) -> Result<u64, ApiError> {
     let facts = Facts::of(identity).await?;
     let roots = &block_in_place(|| missing(identity, &facts))?.0 - elsewhere;
-    if roots.is_empty() || block_in_place(|| pass(identity, &roots, &[], &mut |_, _| {}))? > 0 {
+    if roots.is_empty() || block_in_place(|| count_current(identity, &roots))? > 0 {
         return Ok(0);
     }
     for roots in Vec::from_iter(roots.iter().copied()).chunks(OVERWRITTEN_SET_MAX) {
@@ -311,18 +316,49 @@ pub fn count_missing(identity: &Identity, facts: &Facts) -> Result<u64, ApiError
     })
 }
 
+/// Visits the current versions of a folder whose contents no device stores, or start with one of
+/// the `corrupt` blocks. It blocks, and reads no version if there are none.
+///
+/// # Errors
+///
+/// Fails if the index is unreadable.
+pub fn each_lacking(
+    identity: &Identity,
+    facts: &Facts,
+    folder: FolderId,
+    corrupt: BTreeSet<Cid>,
+    visit: &mut dyn FnMut(Version),
+) -> Result<(), ApiError> {
+    let (mut roots, directory_only) = missing(identity, facts)?;
+    roots.extend(directory_only.into_keys().chain(corrupt));
+    let search = VersionSearch::of(identity.handle.index(), roots.iter())?;
+    search.each(Versions::new(identity, folder), &mut |version| {
+        let is_lacking = version.content.as_ref().is_some_and(|it| roots.contains(&it.link));
+        if is_lacking && version.is_current() {
+            visit(version);
+        }
+    })
+}
+
 fn scans(identity: &Identity) -> &FileScans {
     &identity.handle.listeners.barrier.file_scans
 }
 
-/// Visits the current versions of the `wanted` folders, and counts the `missing` attachments except
-/// those that only old versions refer to.
-fn pass(
+/// Counts the `missing` attachments except those that only old versions refer to.
+fn count_current(identity: &Identity, missing: &BTreeSet<Cid>) -> Result<u64, ApiError> {
+    pass(identity, missing, std::iter::empty(), &[], &mut |_, _| {})
+}
+
+/// Like [`count_current`]. It also visits the current versions of the `wanted` folders whose
+/// contents are missing or start with a `scarce` block, and possibly others.
+fn pass<'a>(
     identity: &Identity,
-    missing: &BTreeSet<Cid>,
+    missing: &'a BTreeSet<Cid>,
+    scarce: impl Iterator<Item = &'a Cid>,
     wanted: &[FolderId],
     visit: &mut dyn FnMut(FolderId, &Version),
 ) -> Result<u64, ApiError> {
+    let search = VersionSearch::of(identity.handle.index(), missing.iter().chain(scarce))?;
     let (mut current, mut old) = (BTreeSet::new(), BTreeSet::new());
     for folder in all_folders(identity)? {
         let id = folder.id();
@@ -330,8 +366,7 @@ fn pass(
         if !is_wanted && missing.is_empty() {
             continue;
         }
-        Versions::new(identity, id).each(&mut |version| {
-            let Ok(version) = version else { return };
+        search.each(Versions::new(identity, id), &mut |version| {
             if let Some(content) = &version.content
                 && missing.contains(&content.link)
             {

@@ -61,6 +61,13 @@ impl Placement {
         self.blocks.values().any(Option::is_none)
     }
 
+    /// The covered blocks that no other device has and, with `or_one`, those that one has.
+    pub(super) fn scarce(&self, or_one: bool) -> impl Iterator<Item = &Cid> {
+        let is_scarce =
+            move |range: Option<(u16, u16)>| range.is_none_or(|it| or_one && it.0 == it.1);
+        self.blocks.iter().filter(move |(_, range)| is_scarce(**range)).map(|(block, _)| block)
+    }
+
     /// Whether a browser has a block that it has not uploaded yet.
     pub(super) fn is_in_browser(&self, block: &Cid) -> bool {
         self.in_browsers.contains(block)

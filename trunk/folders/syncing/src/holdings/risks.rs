@@ -92,7 +92,7 @@ pub(super) async fn of(
     if found.is_err() && !is_available { Ok(none) } else { found }
 }
 
-/// Reads the versions once. `subjects` has one element for each of the `folders`.
+/// Reads the versions that may be at risk. `subjects` has one element for each of the `folders`.
 fn find(
     folders: &[Known],
     subjects: &[Subject],
@@ -108,18 +108,24 @@ fn find(
         (0..folders.len()).filter(may_have_risks).map(|at| (subjects[at].id, at)).collect();
     let mut paths = vec![BTreeMap::<Cause, Vec<String>>::new(); folders.len()];
     let mut is_perishable = false;
-    exposure.each_current(&Vec::from_iter(positions.keys().copied()), &mut |id, version| {
-        let (Some(&at), Some(content)) = (positions.get(&id), &version.content) else { return };
-        let storage = exposure.storage(content);
-        let others = OtherCopies {
-            is_in_directory: subjects[at].has(version, storage, &mut is_perishable),
-            is_in_pin: pinned_ms.is_some_and(|pinned_ms| version.from_ms < pinned_ms),
-            is_from_other_pod: exposure.is_other_pod(&version.device),
-        };
-        if let Some(cause) = cause(storage, others) {
-            paths[at].entry(cause).or_default().push(version.path.to_string());
-        }
-    })?;
+    // A complete directory is the second copy of each file that one other device stores.
+    let or_one = positions.values().any(|at| !subjects[*at].is_complete());
+    exposure.each_current(
+        &Vec::from_iter(positions.keys().copied()),
+        or_one,
+        &mut |id, version| {
+            let (Some(&at), Some(content)) = (positions.get(&id), &version.content) else { return };
+            let storage = exposure.storage(content);
+            let others = OtherCopies {
+                is_in_directory: subjects[at].has(version, storage, &mut is_perishable),
+                is_in_pin: pinned_ms.is_some_and(|pinned_ms| version.from_ms < pinned_ms),
+                is_from_other_pod: exposure.is_other_pod(&version.device),
+            };
+            if let Some(cause) = cause(storage, others) {
+                paths[at].entry(cause).or_default().push(version.path.to_string());
+            }
+        },
+    )?;
     let risks = |(known, paths): (&Known, BTreeMap<Cause, Vec<String>>)| {
         let risk = |(cause, paths): (Cause, Vec<String>)| {
             let kind = match cause {

@@ -6,14 +6,14 @@
 use rhizome_api::ApiError;
 use rhizome_block::tree::{WINDOW, node_links};
 use rhizome_block::{BLOCK_BYTES_MAX, Block, Cid, Link};
-use rhizome_files::{BlobRef, FolderId, Version, VersionId};
+use rhizome_files::{BlobRef, FolderId, VersionId};
 use rhizome_handlers::files::{Stored, Versions};
 use rhizome_node::Identity;
 use rhizome_node::file_cache::{
-    Room, corrupt_on_peers, directory_only, list_directory_only, offer_repairs, rebuild_blocks,
+    Room, corrupt_on_peers, directory_only, each_lacking, list_directory_only, offer_repairs,
+    rebuild_blocks,
 };
 use rhizome_node::identity::facts::Facts;
-use rhizome_node::identity::pins::kept_of;
 use rhizome_replica::PinSet;
 use rhizome_seal::open_block;
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,15 +67,12 @@ impl Recovery {
         }
         (self.searched_at, self.had_losses) = (count, true);
         let mut files = Vec::new();
-        Versions::new(&*self.replica, self.folder).each(&mut |version| {
-            let current = version.ok().filter(Version::is_current);
-            files.extend(current.and_then(|it| Some((it.id, it.content?.link, it.size))));
-        })?;
-        let kept = kept_of(self.replica.handle.index(), files.iter().map(|it| it.1))?;
-        let kept = &kept - &corrupt_on_peers(&self.replica)?;
-        files.retain(|it| !kept.contains(&it.1));
-        self.had_losses = !files.is_empty();
         let facts = runtime::Handle::current().block_on(Facts::of(&self.replica))?;
+        let corrupt = corrupt_on_peers(&self.replica)?;
+        each_lacking(&self.replica, &facts, self.folder, corrupt, &mut |version| {
+            files.extend(version.content.map(|it| (version.id, it.link, version.size)));
+        })?;
+        self.had_losses = !files.is_empty();
         let listed = directory_only(&self.replica, &facts, &files.iter().map(|it| it.1).collect())?;
         let room = Room::of(&self.replica);
         files.retain(|(_, root, size)| !listed.contains_key(root) || fits(room, *size, *size));
