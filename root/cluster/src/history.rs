@@ -62,10 +62,12 @@ impl HistoryPolicy {
             || (history.events > 0 && above >= self.bytes_min.max(share))
     }
 
-    /// Whether dropping what lies below the newest checkpoint gives enough space back.
+    /// Whether pruning at the newest checkpoint frees enough of the journal. Attachments do not
+    /// count, because a prune neither copies nor frees them.
     #[must_use]
     pub fn wants_pruning(&self, history: &History) -> bool {
-        history.prunable_bytes() >= self.freed_bytes_min.max(history.bytes / 2)
+        let journal_bytes = history.bytes.saturating_sub(history.attached_bytes);
+        history.prunable_bytes() >= self.freed_bytes_min.max(journal_bytes / 2)
     }
 }
 
@@ -99,6 +101,10 @@ mod tests {
         assert!(!policy.wants_pruning(&history(0, 300 * MIB, 10 * MIB, 100 * MIB)));
         let photos =
             History { attached_bytes: 60 * MIB, ..history(0, 80 * MIB, 10 * MIB, 80 * MIB) };
-        assert!(!policy.wants_pruning(&photos), "they would be written anew, and stay");
+        assert!(!policy.wants_pruning(&photos), "only 10 MiB would be freed");
+        let bytes = 2_000_080 * MIB;
+        let library =
+            History { attached_bytes: 2_000_000 * MIB, ..history(0, bytes, 10 * MIB, bytes) };
+        assert!(policy.wants_pruning(&library), "photos do not outweigh the journal");
     }
 }

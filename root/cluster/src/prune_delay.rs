@@ -11,9 +11,11 @@ use std::collections::BTreeSet;
 pub const UNDO_DAYS: u64 = 30;
 
 /// The first and last dates are partial days, and one more may come from a wrong clock.
-const DATES_MIN: u64 = UNDO_DAYS + 3;
+pub(crate) const EXTRA_DATES: u64 = 3;
 
-const DAY_MS: u64 = 24 * 60 * 60 * 1000;
+const DATES_MIN: u64 = UNDO_DAYS + EXTRA_DATES;
+
+pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
 /// Disk space for the index and for writes above the average.
 const HEADROOM_BYTES: u64 = 256 << 20;
@@ -26,6 +28,9 @@ pub struct PruneDelay {
     /// The size of the journal when the delay started.
     journal_bytes: u64,
     prunable_bytes: u64,
+    /// The part of `journal_bytes` that a prune does not copy.
+    #[serde(default)]
+    attached_bytes: u64,
 }
 
 impl PruneDelay {
@@ -36,6 +41,7 @@ impl PruneDelay {
             dates: BTreeSet::from([now_ms / DAY_MS]),
             journal_bytes: history.bytes,
             prunable_bytes: history.prunable_bytes(),
+            attached_bytes: history.attached_bytes,
         }
     }
 
@@ -68,7 +74,7 @@ impl PruneDelay {
     pub fn required_bytes(&self, journal_bytes: u64) -> u64 {
         let grown = journal_bytes.saturating_sub(self.journal_bytes);
         let growth = grown / self.dates.len().max(1) as u64 * self.days_left();
-        let copy = journal_bytes.saturating_sub(self.prunable_bytes) + growth;
+        let copy = journal_bytes.saturating_sub(self.prunable_bytes + self.attached_bytes) + growth;
         growth + copy + HEADROOM_BYTES
     }
 }
@@ -101,5 +107,7 @@ mod tests {
         assert_eq!(delay.required_bytes(1_000) - HEADROOM_BYTES, 100);
         assert!(delay.observe(DAY_MS) && !delay.observe(DAY_MS + 1));
         assert_eq!(delay.required_bytes(1_020) - HEADROOM_BYTES, 120 + 2 * 310);
+        let photos = History { bytes: 9_000, bytes_then: 9_000, attached_bytes: 8_000, ..history };
+        assert_eq!(PruneDelay::start(&photos, 0).required_bytes(9_000) - HEADROOM_BYTES, 100);
     }
 }
