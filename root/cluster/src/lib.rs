@@ -11,6 +11,7 @@ mod entry;
 #[cfg(test)]
 mod fixture;
 mod history;
+mod milestones;
 mod prune_delay;
 mod sequencer;
 mod voter_planner;
@@ -24,6 +25,7 @@ pub use entry::{
     Chain, ENTRY_VERSION, Entry, EntryBody, EntryError, EntryKind, OrderedEntry, genesis_chain,
 };
 pub use history::{History, HistoryPolicy};
+pub use milestones::{Milestone, Milestones};
 pub use prune_delay::{PruneDelay, UNDO_DAYS};
 pub use sequencer::Sequencer;
 pub use voter_planner::{Candidate, VOTERS_MAX, VoterPolicy, plan_stable_voters, plan_voters};

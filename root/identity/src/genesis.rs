@@ -130,6 +130,10 @@ pub struct NewIdentity<'a> {
     pub made_ms: u64,
 }
 
+/// Ends the salt of an identity whose history has a retention by default. Earlier identities were
+/// promised permanent history.
+pub const RETENTION_SALT_SUFFIX: &[u8; 8] = b"history1";
+
 impl Genesis {
     /// Founds an identity whose first device may do everything.
     pub fn found(new: NewIdentity<'_>) -> Result<Self, GenesisError> {
@@ -267,6 +271,12 @@ impl Genesis {
     #[must_use]
     pub const fn fold(&self) -> u32 {
         self.fold
+    }
+
+    /// Whether the salt ends with [`RETENTION_SALT_SUFFIX`].
+    #[must_use]
+    pub fn has_default_retention(&self) -> bool {
+        self.salt.ends_with(RETENTION_SALT_SUFFIX)
     }
 
     /// The first epoch's secret, wrapped.

@@ -32,7 +32,9 @@ pub use control::{
     RecordError, Reform, Removal, RevokeDevice, RevokeReason, Revoked, SignedBy, TENTATIVE_MAX,
     VoterRule, WAITING_BYTES_MAX, WAITING_MAX,
 };
-pub use genesis::{GENESIS_BYTES_MAX, Genesis, GenesisError, NewIdentity, NewSpace};
+pub use genesis::{
+    GENESIS_BYTES_MAX, Genesis, GenesisError, NewIdentity, NewSpace, RETENTION_SALT_SUFFIX,
+};
 pub use ids::{
     Author, ChainPosition, DeviceId, DeviceIdError, EpochId, IdentityId, SealingPublic,
     SigningPublic, Wrap,

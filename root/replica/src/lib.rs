@@ -60,7 +60,7 @@ pub use collection::release::{
 pub use collection::survivors::{ReleasedFiles, Survivors};
 pub use control::command::{Command, CommandError, Outcome, RevokeReason};
 pub use control::fences::Fences;
-pub use control::genesis::{FOLD_VERSION, FOLD_VERSION_MAX, Founding, found};
+pub use control::genesis::{FOLD_VERSION, FOLD_VERSION_MAX, Founding, found, found_with_retention};
 pub use control::lost_removal::OverruledRemoval;
 pub use control::recovery::{RecoveryError, recovery_record};
 pub use control::sharing::command::SpaceCommand;

@@ -363,7 +363,7 @@ impl Seals {
             .gather()
     }
 
-    /// The attesters that have signed neither `seen` nor a later position of this order. They may
+    /// Those of `missing` that signed neither `seen` nor a later position of this order. They may
     /// not have merged everything up to there.
     pub(crate) fn not_sealed_since(
         &self,
@@ -371,8 +371,8 @@ impl Seals {
         order: &Order,
         access: &Access,
         seen: &ChainPosition,
+        mut missing: BTreeSet<DeviceId>,
     ) -> Result<BTreeSet<DeviceId>> {
-        let mut missing = members.attesters();
         for (seal, _) in self.known.values().flat_map(BTreeMap::values) {
             if seal.seen.i >= seen.i
                 && order.position_at(members, access, seal.seen.i)? == Some(seal.seen)
@@ -383,17 +383,18 @@ impl Seals {
         Ok(missing)
     }
 
-    /// The newest position of this order that every attester has signed or passed.
+    /// The newest position of this order that all of `awaited` have signed or passed.
     pub(crate) fn attested_by_all(
         &self,
         members: &Membership,
         order: &Order,
         access: &Access,
+        awaited: &BTreeSet<DeviceId>,
     ) -> Result<Option<ChainPosition>> {
         for std::cmp::Reverse(i) in self.places() {
             if let Some(seen) = order.position_at(members, access, i)?
                 && i <= order.applied().i
-                && self.not_sealed_since(members, order, access, &seen)?.is_empty()
+                && self.not_sealed_since(members, order, access, &seen, awaited.clone())?.is_empty()
             {
                 return Ok(Some(seen));
             }

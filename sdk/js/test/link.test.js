@@ -361,6 +361,26 @@ test('a device drops the history that its pod has dropped, and keeps what it wro
   assert.equal((await rhizome.status()).alarms, 0);
 });
 
+test('a pod does not wait for an absent browser, which keeps its unsent changes', { skip }, async (t) => {
+  const { pod, rhizome } = await linked(t);
+  const db = rhizome.connect(APP);
+  await set(pod, 'notes/both', { pod: 0, browser: 0 });
+  await until('the browser has the note', has(db, 'notes/both'));
+  await rhizome._setOnline(false);
+  await db.doc('notes/both').update({ browser: 1 });
+  await db.doc('notes/unsent').set({ n: 1 });
+  await pod.ask('data.set', { app: APP, path: 'notes/both', fields: { pod: 1 }, merge: true });
+  await pod.ask('snapshot.create', {});
+  const { needed, released } = await pod.ask('snapshot.prune', { forget: true });
+  assert.deepEqual({ needed, released }, { needed: null, released: true });
+
+  await rhizome._setOnline(true);
+  await until('the browser has caught up', async () => (await db.doc('notes/both').get()).data.pod === 1);
+  await until('all is confirmed', async () => (await rhizome.status()).settled);
+  const fields = async (path) => (await pod.ask('data.get', { app: APP, path })).document.fields;
+  assert.deepEqual([await fields('notes/both'), await fields('notes/unsent')], [{ pod: 1, browser: 1 }, { n: 1 }]);
+});
+
 test('a transaction whose verdict went with the history is not taken for done', { skip }, async (t) => {
   const [pod, Real] = [await NativePod.start(t), WebSocket];
   let isDeaf = false;

@@ -144,6 +144,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("release.md", "root/replica/fixtures/release-v2.cbor"),
     ("release.md", "root/replica/fixtures/release-v3.cbor"),
     ("release.md", "trunk/daemon/node/fixtures/expiry-v1.json"),
+    ("release.md", "trunk/daemon/node/fixtures/history-v1.json"),
     ("run.md", "root/log/fixtures/run-v1.cbor"),
     ("search.md", "trunk/documents/doc/fixtures/search-v1.txt"),
     ("sealed-block.md", "root/seal/fixtures/sealed-block-v1.bin"),

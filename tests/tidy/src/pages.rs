@@ -44,6 +44,7 @@ const WORDS: &[&str] = &[
     "Listener",
     "Log",
     "Manifest",
+    "Milestone",
     "Mirror",
     "Order",
     "Peer",

@@ -38,6 +38,19 @@ pub struct Founding<'a> {
 /// Founds an identity: draws the first epoch's secret and the fixed secret, wraps both to the
 /// first device and to the kit, and signs the genesis.
 pub fn found(founding: &Founding<'_>) -> Result<Genesis, GenesisError> {
+    found_with_salt_suffix(founding, &[])
+}
+
+/// Like [`found`], for an identity whose history has a retention by default.
+///
+/// # Errors
+///
+/// Fails if this kind of device cannot found an identity.
+pub fn found_with_retention(founding: &Founding<'_>) -> Result<Genesis, GenesisError> {
+    found_with_salt_suffix(founding, rhizome_identity::RETENTION_SALT_SUFFIX)
+}
+
+fn found_with_salt_suffix(founding: &Founding<'_>, suffix: &[u8]) -> Result<Genesis, GenesisError> {
     let draw = |what: &str| rhizome_seal::keyed_hash(&founding.entropy, what, &[]);
     let secret = EpochSecret::from_bytes(draw("rhizome first epoch v1"));
     let fixed = Secret::from_bytes(draw("rhizome fixed secret v1"));
@@ -47,6 +60,8 @@ pub fn found(founding: &Founding<'_>) -> Result<Genesis, GenesisError> {
     let entropy = draw("rhizome founding wraps v1");
     let epoch_wraps = wrap_all(&root, &secret, &fixed, recipients, &entropy)
         .expect("both recipients are keys we derived");
+    let mut salt = draw("rhizome salt v1");
+    salt[32 - suffix.len()..].copy_from_slice(suffix);
     Genesis::found(NewIdentity {
         kit: founding.kit,
         keys: founding.keys,
@@ -54,7 +69,7 @@ pub fn found(founding: &Founding<'_>) -> Result<Genesis, GenesisError> {
         name_sealed: seal_name(&secret, founding.name, &entropy),
         fold: FOLD_VERSION_GENESIS,
         epoch_wraps,
-        salt: draw("rhizome salt v1"),
+        salt,
         made_ms: founding.now_ms,
     })
 }

@@ -52,6 +52,8 @@ pub enum Feature {
     AttachmentRelease,
     /// More requests per member and day than [`rhizome_identity::EARLIER_REQUESTS_MAX`].
     MoreRequests,
+    /// Pruning and releases do not wait for browsers.
+    AbsentBrowsers,
 }
 
 impl Feature {
@@ -60,7 +62,10 @@ impl Feature {
         match self {
             Self::ManifestTree | Self::Release | Self::Fold2 => 1,
             Self::FileSets | Self::WriteRules | Self::AdminBrowsers => 2,
-            Self::FolderDeletion | Self::AttachmentRelease | Self::MoreRequests => 3,
+            Self::FolderDeletion
+            | Self::AttachmentRelease
+            | Self::MoreRequests
+            | Self::AbsentBrowsers => 3,
         }
     }
 }

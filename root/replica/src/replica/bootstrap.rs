@@ -317,8 +317,7 @@ impl Replica {
     }
 
     fn is_attested_by_pods(&self, access: &Access, manifest: &Manifest) -> Result<bool> {
-        let missing =
-            self.seals.not_sealed_since(&self.members, &self.order, access, &manifest.seen)?;
+        let missing = self.not_attested_since(access, &manifest.seen)?;
         Ok(missing.iter().all(|one| self.members.is_browser(one))
             && self.is_final(access, &manifest.seen)?)
     }

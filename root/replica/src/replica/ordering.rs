@@ -465,11 +465,16 @@ impl Replica {
         self.seals.seal_status(&self.members, &self.order)
     }
 
-    /// The state that a majority attested at `seen`, if any.
+    /// The state that a majority attested at `seen`, if any. A device that is not
+    /// [awaited](Self::awaited_attesters) counts only if it has attested that position.
     #[must_use]
     pub fn sealed_at(&self, seen: &ChainPosition) -> Option<[u8; 32]> {
+        let (mut attesters, awaited) = (self.members.attesters(), self.awaited_attesters());
+        for device in self.silent_at(seen).iter().filter(|it| !awaited.contains(it)) {
+            attesters.remove(device);
+        }
         self.seals
-            .agreed(&self.members, &self.members.attesters(), seen.i)
+            .agreed(&self.members, &attesters, seen.i)
             .filter(|(at, _)| at == seen)
             .map(|(_, state)| state)
     }

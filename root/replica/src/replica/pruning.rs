@@ -8,6 +8,7 @@ use crate::collection::Summary;
 use crate::collection::exchange::release_key;
 use crate::collection::garbage::{can_restore_from, exclusive_blocks};
 use crate::collection::survivors::known_file_set;
+use crate::pins::remote::learn_sets;
 use crate::pins::stored_manifests;
 use crate::replica::complete::News;
 use crate::rows::{self, EntryRow, space};
@@ -18,6 +19,7 @@ use crate::{
 };
 use rhizome_block::{Cid, Gather};
 use rhizome_cluster::{Certificate, EntryBody};
+use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, Gap, LogId};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
@@ -38,6 +40,29 @@ impl Replica {
         certificate_at(access, i)
     }
 
+    /// The devices for whose attestations pruning and releases wait. Beside a pod, a browser is
+    /// awaited only if it votes: it returns as a dormant device does.
+    #[must_use]
+    pub fn awaited_attesters(&self) -> BTreeSet<DeviceId> {
+        let (members, all) = (&self.members, self.members.attesters());
+        if !self.all_support(Feature::AbsentBrowsers) || all.iter().all(|it| members.is_browser(it))
+        {
+            return all;
+        }
+        let votes = |it: &DeviceId| members.state().voters().contains(it);
+        all.into_iter().filter(|it| !members.is_browser(it) || votes(it)).gather()
+    }
+
+    /// The awaited devices that have attested neither `seen` nor a later position.
+    pub(super) fn not_attested_since(
+        &self,
+        access: &Access,
+        seen: &ChainPosition,
+    ) -> Result<BTreeSet<DeviceId>> {
+        let awaited = self.awaited_attesters();
+        self.seals.not_sealed_since(&self.members, &self.order, access, seen, awaited)
+    }
+
     /// Whether the history before a local checkpoint can be pruned. With `forget`, the user does
     /// not want it stored anywhere.
     pub fn may_prune(
@@ -46,7 +71,7 @@ impl Replica {
         base: &Base,
         forget: bool,
     ) -> Result<Result<(), PruneObstacle>> {
-        let Self { members, order, peers, seals, .. } = self;
+        let Self { members, peers, seals, .. } = self;
         if let Some(obstacle) = self.local_obstacle(access, base)? {
             return Ok(Err(obstacle));
         }
@@ -55,7 +80,7 @@ impl Replica {
                 missing: seals.silent_at(members, &base.seen),
             }));
         }
-        let devices = seals.not_sealed_since(members, order, access, &base.seen)?;
+        let devices = self.not_attested_since(access, &base.seen)?;
         if !devices.is_empty() {
             return Ok(Err(PruneObstacle::Behind { devices }));
         }
@@ -75,21 +100,21 @@ impl Replica {
         access: &Access,
         base: &Base,
     ) -> Result<Result<(), PruneObstacle>> {
-        let Self { members, order, peers, seals, releases, .. } = self;
+        let Self { members, order, peers, releases, .. } = self;
         if let Some(obstacle) = self.local_obstacle(access, base)? {
             return Ok(Err(obstacle));
         }
         if order.position_at(members, access, base.seen.i)? != Some(base.seen) {
             return Ok(Err(PruneObstacle::Nothing));
         }
-        let devices = seals.not_sealed_since(members, order, access, &base.seen)?;
+        let devices = self.not_attested_since(access, &base.seen)?;
         if !devices.is_empty() {
             return Ok(Err(PruneObstacle::Behind { devices }));
         }
         let is_released =
             base.manifest.is_some_and(|manifest| releases.is_released(members, &manifest));
-        let kept =
-            peers.devices().any(|device| holds_below(members, peers, device, base, is_released));
+        let kept = self.forgotten_before() >= Some(base.seen)
+            || peers.devices().any(|device| holds_below(members, peers, device, base, is_released));
         Ok(if kept { Ok(()) } else { Err(PruneObstacle::Unkept) })
     }
 
@@ -167,6 +192,12 @@ impl Replica {
         self.releases.forgotten_before(&self.members)
     }
 
+    /// The checkpoint that replaces the forgotten history.
+    #[must_use]
+    pub fn retained_checkpoint(&self) -> Option<Cid> {
+        self.releases.retained_checkpoint(&self.members)
+    }
+
     /// Announces new releases and withdraws the offers of their sets. The sets of releases that a
     /// control record has cancelled are offered again.
     pub(super) fn sync_releases(&mut self, io: &mut Io, news: &News) -> Result<()> {
@@ -177,6 +208,11 @@ impl Replica {
         }
         for device in self.peers.greeted() {
             self.releases.announce_releases(&self.members, &self.peers, device, io.effects);
+            // The release dropped the acknowledgements, and a peer does not repeat them.
+            let kept = self.peers.get(&device).map(|peer| &peer.kept);
+            let still_kept = sets.iter().filter(|set| kept.is_some_and(|kept| kept.contains(set)));
+            let still_kept: Vec<Cid> = still_kept.copied().collect();
+            learn_sets(&self.keys, &self.members, &self.releases, io, device, &still_kept)?;
             self.peers.offer(&self.members, &self.releases, io, device, &sets)?;
         }
         // A checkpoint that was declined may be acceptable now.
@@ -196,7 +232,7 @@ impl Replica {
         Ok(if let Err(obstacle) = self.may_sign_release(self.release_feature()) {
             Err(obstacle)
         } else if !self.is_final(access, seen)?
-            || !self.seals.not_sealed_since(&self.members, &self.order, access, seen)?.is_empty()
+            || !self.not_attested_since(access, seen)?.is_empty()
         {
             Err(ReleaseObstacle::Unsettled)
         } else {
@@ -252,18 +288,19 @@ impl Replica {
         }))
     }
 
-    /// Builds of support level 1 ignore the releases of a space.
-    fn release_feature(&self) -> Feature {
+    /// What devices must support to read a release. Builds of level 1 ignore those of a space.
+    #[must_use]
+    pub fn release_feature(&self) -> Feature {
         if self.members.state().is_space() { Feature::FileSets } else { Feature::Release }
     }
 
-    /// The newest position that all non-dormant trusted devices have attested or passed.
+    /// The newest position that all awaited devices have attested or passed.
     ///
     /// # Errors
     ///
     /// Fails if the index cannot be read.
     pub fn attested_by_all(&self, access: &Access) -> Result<Option<ChainPosition>> {
-        self.seals.attested_by_all(&self.members, &self.order, access)
+        self.seals.attested_by_all(&self.members, &self.order, access, &self.awaited_attesters())
     }
 
     /// The order index of the newest applied release that can delete file sets.
@@ -305,12 +342,7 @@ impl Replica {
         let urgent = valid.filter(|one| one.files.as_ref().is_some_and(|files| files.urgent));
         let urgent_to = urgent.map(|one| one.seen.i).max();
         for (id, one) in self.releases.valid_releases(&self.members) {
-            if one.seen.i > attested_to
-                && self
-                    .seals
-                    .not_sealed_since(&self.members, &self.order, access, &one.seen)?
-                    .is_empty()
-            {
+            if one.seen.i > attested_to && self.not_attested_since(access, &one.seen)?.is_empty() {
                 attested_to = one.seen.i;
             }
             all.push(ReleaseStatus {
@@ -334,7 +366,7 @@ impl Replica {
     ///
     /// Fails if the index cannot be read.
     pub fn awaited_checkpoint(&self, access: &Access) -> Result<Option<Cid>> {
-        let Some(checkpoint) = self.releases.retained_checkpoint(&self.members) else {
+        let Some(checkpoint) = self.retained_checkpoint() else {
             return Ok(None);
         };
         Ok(access.index.get(&rows::pin_key(&checkpoint))?.is_none().then_some(checkpoint))

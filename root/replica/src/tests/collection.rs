@@ -88,6 +88,36 @@ fn a_release_waits_for_every_device_survives_a_rebuild_and_ends_with_its_author(
 }
 
 #[test]
+fn a_cancelled_release_restores_the_acknowledgements_of_its_sets() {
+    let (mut world, phone, cloud) = three();
+    let release = release(&mut world);
+    sign(&mut world, release);
+    world.wait_a_day();
+    let (device, host) =
+        (world.nodes[LAPTOP].replica.device(), world.nodes[cloud].replica.device());
+    world.command(phone, Command::Revoke { device, reason: RevokeReason::Lost });
+    world.settle();
+    let mut pins = world.pins(phone).into_values();
+    let (_, holders) = pins.find(|(set, _)| set.purpose == PinPurpose::Attachment).unwrap();
+    assert!(holders.contains(&host));
+}
+
+#[test]
+fn an_absent_browser_holds_up_a_release_only_while_a_device_is_below_level_3() {
+    for level in [2, 3] {
+        let (mut world, _, cloud) = three();
+        let browser = world.link(LAPTOP, Browser);
+        world.nodes[browser].replica.set_support_level(level);
+        world.connect(browser, cloud);
+        world.settle();
+        world.disconnect(browser, cloud);
+        let release = release(&mut world);
+        sign(&mut world, release);
+        assert_eq!(garbage(&world, cloud), if level == 3 { (2, true) } else { (0, false) });
+    }
+}
+
+#[test]
 fn a_host_keeps_history_and_checkpoints_until_it_has_the_retained_one() {
     let (mut world, _, cloud) = three();
     let release = release(&mut world);

@@ -58,6 +58,8 @@ async fn automatic_pruning_keeps_thirty_days_despite_a_clock_jump() {
     let world = World::new();
     let (mut laptop, phone, _cloud) = hosted(&world).await;
     let (notes, freed_bytes_min) = if is_long() { (800, 64 << 20) } else { (3, 0) };
+    // An admin with a retention prunes only when that is over.
+    run(&laptop, "snapshot retention forever");
     let policy = HistoryPolicy { freed_bytes_min, ..HistoryPolicy::default() };
     for n in 0..notes {
         laptop.set(&format!("notes/{n}"), json!({ "text": "x".repeat(100_000) })).await;

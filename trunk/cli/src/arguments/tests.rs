@@ -81,6 +81,7 @@ fn every_verb_asks_for_its_method() {
     method(&["snapshot", "verify"], "snapshot.verify");
     method(&["snapshot", "export", "x.car"], "snapshot.export");
     method(&["snapshot", "prune"], "snapshot.prune");
+    method(&["snapshot", "retention", "1y"], "snapshot.retention");
     method(&["recovery", "kit"], "recovery.kit");
     method(&["recovery", "kit", "--answers-file", "-"], "recovery.confirm");
     method(&["recovery", "test"], "recovery.test");

@@ -1,6 +1,7 @@
 //! `rhizome snapshot`: checkpoints, from which a device that lost everything starts again.
 
 mod forget;
+pub(super) mod retention;
 
 use super::folder::HOLDING_KIND;
 use crate::context::Context;
@@ -9,7 +10,7 @@ use clap::{Args, Subcommand};
 use rhizome_api::snapshot::{ExportAnswer, ExportRequest, PruneRequest, VerifyRequest};
 use rhizome_api::{
     ApiError, Empty, Exit, Method, SnapshotCreate, SnapshotExport, SnapshotList, SnapshotPrune,
-    SnapshotVerify, word,
+    SnapshotRetention, SnapshotVerify, word,
 };
 use rhizome_home::client::absolute;
 use std::path::PathBuf;
@@ -21,6 +22,7 @@ pub(crate) const EXAMPLES: &str = "Examples:
   rhizome snapshot verify
   rhizome snapshot export backup.car
   rhizome snapshot prune
+  rhizome snapshot retention 1y
 ";
 
 /// The verbs of `snapshot`.
@@ -36,6 +38,8 @@ pub(crate) enum SnapshotCommand {
     Export(ExportArgs),
     /// Free disk space by deleting history older than a checkpoint.
     Prune(PruneArgs),
+    /// Show or set how long earlier versions of documents and deleted attachments are kept.
+    Retention(retention::RetentionArgs),
 }
 
 /// Flags of `snapshot prune`.
@@ -72,6 +76,7 @@ impl SnapshotCommand {
             Self::Verify(_) => SnapshotVerify::NAME,
             Self::Export(_) => SnapshotExport::NAME,
             Self::Prune(_) => SnapshotPrune::NAME,
+            Self::Retention(_) => SnapshotRetention::NAME,
         }
     }
 }
@@ -124,6 +129,7 @@ pub(super) async fn perform(command: SnapshotCommand, context: &Context) -> Resu
                 return Ok(Exit::Partial);
             }
         }
+        SnapshotCommand::Retention(args) => retention::perform(args, context).await?,
         SnapshotCommand::Prune(PruneArgs { forget_history: forget }) => {
             let context = &context.staying().await?;
             if forget {

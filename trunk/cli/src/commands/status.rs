@@ -28,6 +28,9 @@ pub(super) async fn perform(context: &Context) -> Result<Exit, ApiError> {
             Err(error) => context.warn(&format!("cannot list folders: {}", clean(&error.message))),
         }
     }
+    if answer.identity.is_some() && !context.json && !context.data.plain {
+        super::snapshot::retention::ask_if_undecided(context, &client).await;
+    }
     if answer.identity.is_none() && answer.hosting.is_none() {
         context.next_steps(&[
             ("rhizome init", "create an identity"),

@@ -5,7 +5,7 @@ use crate::look::{Look, Tone};
 use crate::render::{done, short};
 use crate::table::Table;
 use rhizome_api::snapshot::{
-    CreateAnswer, ExportAnswer, ListAnswer, PruneAnswer, Snapshot, VerifyAnswer,
+    CreateAnswer, ExportAnswer, ListAnswer, PruneAnswer, RetentionAnswer, Snapshot, VerifyAnswer,
 };
 
 /// The answer to `snapshot create`.
@@ -118,6 +118,26 @@ fn pruned_here(answer: &PruneAnswer, look: &Look) -> String {
     let mut out = format!("Nothing was pruned: {}.\n", clean_line(why));
     if !answer.waiting_for.is_empty() {
         out += &format!("  Waiting for {}.\n", clean_line(&answer.waiting_for.join(", ")));
+    }
+    out
+}
+
+/// The answer to `snapshot retention`.
+pub(crate) fn retention(answer: &RetentionAnswer, _: &Look) -> String {
+    let subject = "Earlier versions of documents and deleted attachments are kept";
+    let mut out = match answer.days {
+        _ if answer.other_owners && !answer.may_change => {
+            return format!("{subject} for as long as the space's owners choose.\n");
+        }
+        Some(days) => format!("{subject} for at least {days} days.\n"),
+        None if answer.undecided => format!("{subject} until you choose a retention.\n"),
+        None => format!("{subject} forever.\n"),
+    };
+    if answer.other_owners {
+        out += "  If another owner has chosen a shorter retention, that one applies.\n";
+    }
+    if let Some(why) = &answer.waiting {
+        out += &format!("  Older history stays for now: {}.\n", clean_line(why));
     }
     out
 }

@@ -1,10 +1,19 @@
 //! Time and randomness of this machine, as the pure crates want them.
 
 use rhizome_replica::Tick;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 /// By so much two clocks may differ that are both about right.
 pub const SKEW_MS_MAX: u64 = 10 * 60 * 1_000;
+
+static OFFSET_MS: AtomicU64 = AtomicU64::new(0);
+
+/// Puts the clock of this process ahead of the system's, for tests.
+#[doc(hidden)]
+pub fn set_offset_ms(offset_ms: u64) {
+    OFFSET_MS.store(offset_ms, Ordering::Relaxed);
+}
 
 /// Milliseconds since 1970.
 pub fn now_ms() -> u64 {
@@ -13,7 +22,8 @@ pub fn now_ms() -> u64 {
 
 fn millis(time: SystemTime) -> u64 {
     let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
-    u64::try_from(since.as_millis()).unwrap_or(u64::MAX)
+    let system_ms = u64::try_from(since.as_millis()).unwrap_or(u64::MAX);
+    system_ms.saturating_add(OFFSET_MS.load(Ordering::Relaxed))
 }
 
 /// A moment by both clocks: the steady one stands still while the computer sleeps.

@@ -26,6 +26,7 @@ use crate::identity::Identity;
 use crate::identity::actor::PruneOutcome;
 use crate::identity::packs::{self, Reclaimer};
 use crate::quota::Quota;
+use crate::snapshot::expired_history;
 use crate::snapshot::retention::segment_bytes;
 use crate::snapshot::scheduled_prune::ScheduledPrune;
 use rhizome_api::{ApiError, Problem};
@@ -58,6 +59,7 @@ static REWRITES: Semaphore = Semaphore::const_new(1);
 pub(crate) struct Collector {
     timers: JsonFile<Timers>,
     expiry: expiry::Schedule,
+    pub(crate) history: expired_history::Schedule,
     rescuer: Mutex<Rescuer>,
     /// The inputs of the last sweep: due releases, whether the quota was full, and the hour.
     swept: Mutex<(Vec<ReleaseStatus>, bool, u64)>,
@@ -69,6 +71,7 @@ impl Collector {
         Self {
             timers: JsonFile::open(home.dir()),
             expiry: expiry::Schedule::open(home),
+            history: expired_history::Schedule::open(home),
             rescuer: Mutex::default(),
             swept: Mutex::default(),
             imports: Arc::default(),
@@ -147,7 +150,8 @@ async fn sweep(identity: &Identity, due: &[ReleaseStatus], is_full: bool) -> Res
     let due = due.iter().map(|one| one.id).collect();
     let _permit = identity.handle.while_open(REWRITES.acquire()).await?;
     let failed = |why| ApiError::new(Problem::DISK, format!("cannot delete released data: {why}"));
-    let spared = ScheduledPrune::load(&identity.home).map(|it| it.checkpoint());
+    let mut spared = identity.collector.history.checkpoints();
+    spared.extend(ScheduledPrune::load(&identity.home).map(|it| it.checkpoint()));
     let sweep = Sweep { due, start: None, checkpoint_bytes_min, spared };
     let outcome = identity.handle.collect(sweep, identity.collector.imports()).await?;
     let reclaimed = packs::reclaim(identity, rhizome_store::Reclaim::All).await?;

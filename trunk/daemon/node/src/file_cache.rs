@@ -174,6 +174,11 @@ impl FileCache {
         self.node.get_or_init(|| WeakNode::of(node));
     }
 
+    /// The node of an identity or space that is not hosted.
+    pub(crate) fn node(&self) -> Option<Node> {
+        self.node.get()?.upgrade()
+    }
+
     fn usage(&self) -> Usage {
         *lock(&self.usage)
     }

@@ -38,6 +38,7 @@ mod settings;
 pub mod snapshot;
 pub mod storage;
 mod tasks;
+mod test_clock;
 #[cfg(test)]
 mod test_pod;
 pub mod timing;

@@ -141,6 +141,7 @@ impl Node {
             return Err(PodError::Advertise { address: address.clone() });
         }
         let handshake_timeout = Timing::checked()?.dial;
+        let test_clock = crate::test_clock::TestClock::connect().await?;
         let home = Home::open(&options.dir)?;
         let transport = home.transport_key(clock::random())?;
         let ring = Arc::new(Ring::default());
@@ -191,6 +192,9 @@ impl Node {
             // What did open would stay locked for as long as the process lives.
             node.stop().await;
             return Err(error);
+        }
+        if let Some(test_clock) = test_clock {
+            node.tasks().spawn(test_clock.run(node.clone()));
         }
         Ok(node)
     }

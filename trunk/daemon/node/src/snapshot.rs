@@ -8,18 +8,22 @@
 //!
 //! - `cutting`: reading, sealing and keeping one, of which no step holds writes up for long
 //! - `detached`: one that exists only in a backup
+//! - `expired_history`: deleting the history that is older than the retention
 //! - `fingerprints`: deleting those of expired file versions when history is forgotten
 //! - `health`: warnings about limits and failed automatic checkpoints
 //! - `retention`: checkpoints that are cut by themselves, and history that is dropped below them
+//! - `setting`: how long history is kept
 //! - `source`: streaming the documents of one moment as encrypted blocks
 //! - `scheduled_prune`: the stored delay before an automatic prune
 
 mod cutting;
 pub mod detached;
+pub(crate) mod expired_history;
 mod fingerprints;
 pub mod health;
 pub mod retention;
 pub(crate) mod scheduled_prune;
+pub mod setting;
 mod source;
 
 use crate::Caller;

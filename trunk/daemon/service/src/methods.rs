@@ -90,6 +90,7 @@ pub(crate) fn register(features: &mut Features) {
         bare SnapshotList => rhizome_node::snapshot::list;
         plain SnapshotVerify => rhizome_node::snapshot::verify;
         plain SnapshotPrune => rhizome_node::snapshot::retention::prune;
+        plain SnapshotRetention => rhizome_node::snapshot::setting::read_or_set;
     }
 }
 

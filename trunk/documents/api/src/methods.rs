@@ -638,6 +638,10 @@ with_folder_rows! {
     /// Deletes local history older than a checkpoint, if no other device needs it.
     SnapshotPrune = "snapshot.prune": snapshot::PruneRequest => snapshot::PruneAnswer
         { apps: No, space: Named, lens: No, console: No, audit: No };
+    /// Reads or sets how long earlier document versions and deleted attachments are kept.
+    SnapshotRetention = "snapshot.retention":
+        snapshot::RetentionRequest => snapshot::RetentionAnswer
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
 
     /// Writes and verifies a backup that includes unconfirmed changes. Works offline.
     BackupCreate = "backup.create":

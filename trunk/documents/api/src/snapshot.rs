@@ -160,3 +160,37 @@ pub struct PruneAnswer {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unreleased: Option<String>,
 }
+
+/// The retention of an identity that a pod creates, in days.
+pub const RETENTION_DAYS_DEFAULT: u32 = 365;
+
+/// The valid retentions, in days. Changes can always be undone for 30 days.
+pub const RETENTION_DAYS: std::ops::RangeInclusive<u32> = 30..=36_500;
+
+/// Reads how long history is kept, or changes it if a field is set.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct RetentionRequest {
+    /// Deletes earlier document versions and deleted attachments after 30 to 36,500 days.
+    #[serde(default)]
+    pub days: Option<u32>,
+    /// Keeps all history.
+    #[serde(default)]
+    pub forever: bool,
+}
+
+/// How long history is kept.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct RetentionAnswer {
+    /// The retention. Absent if this identity's devices delete no history automatically.
+    #[serde(default)]
+    pub days: Option<u32>,
+    /// Whether all history is kept only because the owner has not chosen yet.
+    pub undecided: bool,
+    /// Whether this device may change the setting: it is an admin's, or a space owner's.
+    pub may_change: bool,
+    /// Whether a space has another owner, whose setting applies if it is shorter.
+    pub other_owners: bool,
+    /// Why this device's last attempt to delete expired history did not finish.
+    #[serde(default)]
+    pub waiting: Option<String>,
+}

@@ -13,6 +13,9 @@ use std::ops::ControlFlow;
 /// A slice of documents ends after this many bytes of records.
 const SLICE_BYTES: usize = 256 << 10;
 
+/// The length of a CID in base32.
+const CID_LETTERS: usize = 59;
+
 /// The blocks that the scanned data may refer to.
 #[derive(Clone, Debug, Default)]
 pub struct References {
@@ -20,9 +23,16 @@ pub struct References {
     pub links: BTreeSet<Cid>,
     /// Whether some data was unreadable, and may refer to any attachment.
     pub is_incomplete: bool,
+    reads_text: bool,
 }
 
 impl References {
+    /// A search that also finds CIDs in JSON text and in base64, as in compacted reducer states.
+    #[must_use]
+    pub fn including_text() -> Self {
+        Self { reads_text: true, ..Self::default() }
+    }
+
     /// Scans the documents, conflicts and rejected batches of all apps.
     ///
     /// # Errors
@@ -116,6 +126,35 @@ impl References {
     }
 
     fn add_bytes(&mut self, bytes: &[u8]) {
+        self.add_binary(bytes);
+        if self.reads_text {
+            self.add_text(bytes);
+        }
+    }
+
+    fn add_text(&mut self, bytes: &[u8]) {
+        for (at, letters) in bytes.windows(4).enumerate() {
+            // The first four bytes of a CID, at each of the three offsets in a base64 group.
+            let (before, length) = match letters {
+                b"AVUS" => (0, 48),
+                b"FVEi" => (2, 52),
+                b"VRIg" => (4, 52),
+                b"bafk" => {
+                    let text =
+                        bytes.get(at..at + CID_LETTERS).and_then(|it| str::from_utf8(it).ok());
+                    self.links.extend(text.and_then(|text| text.parse::<Cid>().ok()));
+                    continue;
+                }
+                _ => continue,
+            };
+            let encoded = at.checked_sub(before).and_then(|from| bytes.get(from..from + length));
+            if let Some(Ok(decoded)) = encoded.map(|it| data_encoding::BASE64.decode(it)) {
+                self.add_binary(&decoded);
+            }
+        }
+    }
+
+    fn add_binary(&mut self, bytes: &[u8]) {
         let [version, codec, ..] = Cid::from_digest(Codec::Raw, [0; 32]).to_bytes();
         let candidates = bytes.windows(Cid::BYTES).filter(|it| it[0] == version && it[1] == codec);
         self.links.extend(candidates.filter_map(|bytes| Cid::from_bytes(bytes).ok()));
@@ -157,6 +196,24 @@ mod tests {
         replica.commit(&event(1, 2, 6, &[], attach("n/a", 2)));
         replica.commit(&event(2, 1, 7, &[], attach("n/a", 3)));
         assert_eq!(found_in(&replica), [link(2), link(3)].into());
+    }
+
+    #[test]
+    fn text_and_base64_count_on_request() {
+        let base64 = |before, after| {
+            let bytes = [vec![0; before], link(1).to_bytes().to_vec(), vec![0; after]].concat();
+            data_encoding::BASE64.encode(&bytes)
+        };
+        let encoded = (0..3).flat_map(|before| (0..4).map(move |after| base64(before, after)));
+        for text in encoded.chain([rhizome_schema::json::to_json(&blob(1))]) {
+            let fields = Fields::from([("state".to_owned(), Value::from(text.as_str()))]);
+            let event = body(&[Mutation::set("n/a".parse().unwrap(), fields)]);
+            let found = [References::default(), References::including_text()].map(|mut it| {
+                it.add_event(&event);
+                Vec::from_iter(it.links)
+            });
+            assert_eq!(found, [vec![], vec![link(1)]], "{text}");
+        }
     }
 
     #[test]

@@ -29,7 +29,10 @@ pub use discard::{DiscardPlan, ScanPoint};
 pub use dormancy::{Absence, dormancy_candidates};
 pub use file_expiry::{FileExpiry, release_files};
 pub use file_scan::FILES_APP;
-pub use release::{release_attachments, release_checkpoints, release_history, release_history_of};
+pub use release::{
+    release_attachments, release_checkpoints, release_expired_history, release_history,
+    release_history_of,
+};
 pub use rescue::Rescuer;
 pub use retention::RetentionClock;
 
@@ -50,8 +53,8 @@ pub struct Sweep {
     pub start: Option<JournalStart>,
     /// Old checkpoints alone justify a rewrite only if they use this many bytes.
     pub checkpoint_bytes_min: u64,
-    /// A checkpoint that stays even if it is released, because a prune at it is scheduled.
-    pub spared: Option<Cid>,
+    /// Checkpoints that stay even if they are released, because prunes at them are scheduled.
+    pub spared: Vec<Cid>,
 }
 
 impl Sweep {
@@ -103,7 +106,7 @@ impl Engine {
     /// The released data that this replica does not need.
     fn garbage(&self, access: &Access<'_, '_>, sweep: &Sweep) -> Result<Garbage, ReplicaError> {
         let mut garbage = self.replica.garbage(access, &sweep.due)?;
-        garbage.sets.retain(|cid, _| Some(*cid) != sweep.spared);
+        garbage.sets.retain(|cid, _| !sweep.spared.contains(cid));
         self.spare_referenced(access, &mut garbage)?;
         Ok(garbage)
     }

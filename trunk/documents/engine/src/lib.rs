@@ -35,8 +35,8 @@ pub use checkpoint::{
 };
 pub use collect::{
     Absence, DiscardPlan, FILES_APP, FileExpiry, Rescuer, RetentionClock, ScanPoint, Sweep, Swept,
-    dormancy_candidates, release_attachments, release_checkpoints, release_files, release_history,
-    release_history_of,
+    dormancy_candidates, release_attachments, release_checkpoints, release_expired_history,
+    release_files, release_history, release_history_of,
 };
 pub use device_name::{device_name, member_name, short_device_name};
 pub use engine::{Done, Edit, Edited, Engine, EngineError, Views, Work};

@@ -205,11 +205,10 @@ async fn attest(identity: &Identity) -> Result<(), ApiError> {
     Ok(())
 }
 
-/// The devices whose last attestation precedes order index `i`.
+/// The awaited devices whose last attestation precedes order index `i`.
 fn not_attested(replica: &Replica, i: u64) -> Vec<DeviceId> {
-    let state = replica.control().committed_state();
-    let devices = state.devices().map(|(device, _)| device);
-    devices.filter(|device| state.attests(device) && replica.last_sealed_by(device) < i).collect()
+    let devices = replica.awaited_attesters().into_iter();
+    devices.filter(|device| replica.last_sealed_by(device) < i).collect()
 }
 
 /// Releases the file contents that nothing refers to, or returns what that waits for.

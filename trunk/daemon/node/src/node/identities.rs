@@ -13,7 +13,7 @@ use rhizome_channel::server_name;
 use rhizome_home::clock;
 use rhizome_home::{HomeError, IdentityHome, IdentityMeta};
 use rhizome_identity::{DeviceKeys, DeviceKind, IdentityId, KeyFile, RecoveryKit, SigningPublic};
-use rhizome_replica::{Founding, found};
+use rhizome_replica::{Founding, found_with_retention};
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -352,7 +352,7 @@ impl Node {
         let entropy: [u8; 32] = clock::random();
         let kit = RecoveryKit::from_entropy(clock::random());
         let device = DeviceKeys::from_bytes(&clock::random());
-        let genesis = found(&Founding {
+        let genesis = found_with_retention(&Founding {
             kit: &kit,
             keys: &device,
             kind,

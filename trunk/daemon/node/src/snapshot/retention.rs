@@ -16,6 +16,7 @@ use crate::identity::integrity::is_index_readable;
 use crate::identity::membership::give_up;
 use crate::identity::{packs, repair};
 use crate::peers::dial::is_removed;
+use crate::snapshot::expired_history;
 use crate::snapshot::fingerprints::{Fingerprints, journal_start};
 use crate::snapshot::scheduled_prune::ScheduledPrune;
 use crate::{api_error, snapshot};
@@ -171,7 +172,7 @@ async fn drop_history(identity: &Identity, forget: bool) -> Result<PruneOutcome,
     Ok(outcome)
 }
 
-fn count_if_pruned(identity: &Identity, outcome: &PruneOutcome) {
+pub(super) fn count_if_pruned(identity: &Identity, outcome: &PruneOutcome) {
     if matches!(outcome, PruneOutcome::Pruned(_)) {
         restart_schedule(identity);
     }
@@ -262,7 +263,7 @@ impl Identity {
 }
 
 /// In a space, only owners create checkpoints.
-async fn may_cut(identity: &Identity) -> bool {
+pub(super) async fn may_cut(identity: &Identity) -> bool {
     crate::peers::is_trusted(identity, identity.handle.device()).await
 }
 
@@ -306,6 +307,12 @@ impl Tidier {
         if !keeps_all && let Err(error) = collection::expiry::check(identity, now_ms).await {
             tracing::warn!(%error, "cannot expire old file versions");
         }
+        if !keeps_all
+            && let Err(error) =
+                expired_history::check(identity, now_ms, || self.puts_off(identity)).await
+        {
+            tracing::warn!(%error, "cannot delete expired history");
+        }
         let keeper = identity.handle.look(|replica, _| {
             let mut devices = replica.control().state().devices();
             devices.any(|(_, one)| one.is_live() && !one.holds_keys())
@@ -320,13 +327,18 @@ impl Tidier {
 
     /// Cuts a checkpoint and schedules a prune, where that pays.
     async fn tidy(&mut self, identity: &Identity, now_ms: u64) -> Result<(), ApiError> {
-        self.prune_if_due(identity, now_ms).await?;
+        let may_prune = !expired_history::will_release(identity).await?;
+        match may_prune {
+            true => self.prune_if_due(identity, now_ms).await?,
+            false => ScheduledPrune::cancel(&identity.home),
+        }
         let mut history = measure(identity).await?;
         if self.policy.wants_checkpoint(&history) && may_cut(identity).await {
             snapshot::cut(identity).await.inspect_err(|error| report(identity, error))?;
             history = measure(identity).await?;
         }
-        if self.policy.wants_pruning(&history)
+        if may_prune
+            && self.policy.wants_pruning(&history)
             && ScheduledPrune::load(&identity.home).is_none_or(|it| it.delay().is_first_day())
             && let Ok(start) = plan(identity, PruneAt::Newest { forget: false }).await?
             && let JournalBase::Checkpoint(checkpoint) = start.journal_base
@@ -364,7 +376,7 @@ impl Tidier {
     }
 }
 
-async fn plan(
+pub(super) async fn plan(
     identity: &Identity,
     at: PruneAt,
 ) -> Result<Result<JournalStart, PruneObstacle>, ApiError> {

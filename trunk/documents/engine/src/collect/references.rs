@@ -15,7 +15,17 @@ pub(super) fn since(
     access: &Access<'_, '_>,
     i: u64,
 ) -> Result<References, ReplicaError> {
-    let mut found = in_events(replica, access, &replica.heads_at(access, i)?)?;
+    add_since(References::default(), replica, access, i)
+}
+
+/// Adds the result of [`since`] to `found`.
+pub(super) fn add_since(
+    found: References,
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    i: u64,
+) -> Result<References, ReplicaError> {
+    let mut found = add_events(found, replica, access, &replica.heads_at(access, i)?)?;
     found.add_documents(access.index)?;
     for branch in replica.lost_branches(access)? {
         let payloads = branch.writes.iter().filter_map(|write| branch.whole_payload(write.seq));
@@ -35,7 +45,15 @@ pub(super) fn in_events(
     access: &Access<'_, '_>,
     heads: &BTreeMap<LogId, u64>,
 ) -> Result<References, ReplicaError> {
-    let mut found = References::default();
+    add_events(References::default(), replica, access, heads)
+}
+
+fn add_events(
+    mut found: References,
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    heads: &BTreeMap<LogId, u64>,
+) -> Result<References, ReplicaError> {
     for (log, held) in replica.held_heads() {
         for seq in heads.get(&log).map_or(1, |seq| seq + 1)..=held {
             if let Some(payload) = replica.whole_payload(access, &log, seq)? {

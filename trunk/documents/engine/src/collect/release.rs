@@ -3,6 +3,7 @@
 use super::references;
 use crate::checkpoint::Checkpoint;
 use rhizome_block::{Cid, SharedSort};
+use rhizome_doc::References;
 use rhizome_log::ChainPosition;
 use rhizome_replica::{
     Access, KnownSets, PinPurpose, RELEASE_BASE_BYTES_MAX, RELEASE_SETS_MAX, Release,
@@ -34,13 +35,40 @@ pub fn release_history_of(
     checkpoint: Cid,
     known: KnownSets,
 ) -> Result<Result<Vec<Release>, ReleaseObstacle>, ReplicaError> {
+    release_before(replica, access, checkpoint, known, References::default())
+}
+
+/// [`release_history`] for history that is older than the retention. No user is warned first, so
+/// references in text count too. File sets are left to file expiry, whose grace period binds
+/// every replica.
+///
+/// # Errors
+///
+/// The outer error means that the index or the journal cannot be read.
+pub fn release_expired_history(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    checkpoint: Cid,
+) -> Result<Result<Vec<Release>, ReleaseObstacle>, ReplicaError> {
+    let mut known = known_sets(access.index)?;
+    known.retain(|_, (manifest, _)| !manifest.is_file_set());
+    release_before(replica, access, checkpoint, known, References::including_text())
+}
+
+fn release_before(
+    replica: &Replica,
+    access: &Access<'_, '_>,
+    checkpoint: Cid,
+    known: KnownSets,
+    search: References,
+) -> Result<Result<Vec<Release>, ReleaseObstacle>, ReplicaError> {
     let local = replica.checkpoints(access)?.into_iter().find(|(cid, _)| *cid == checkpoint);
     let opened = local.and_then(|(_, manifest)| Checkpoint::open(replica.keys(), &manifest).ok());
     let Some(base) = opened.map(|opened| opened.base.blinded()) else {
         return Ok(Err(ReleaseObstacle::Unreadable));
     };
     let seen = base.seen;
-    let Some(sets) = unreferenced(replica, access, seen.i, known)? else {
+    let Some(sets) = unreferenced(replica, access, seen.i, known, search)? else {
         return Ok(Err(ReleaseObstacle::Unreadable));
     };
     if sets.is_empty() && replica.forgotten_before() >= Some(seen) {
@@ -73,7 +101,7 @@ pub fn release_attachments(
 ) -> Result<Result<Vec<Release>, ReleaseObstacle>, ReplicaError> {
     let seen = replica.applied();
     known.retain(|_, (manifest, _)| references::is_ordinary(manifest));
-    let Some(sets) = unreferenced(replica, access, seen.i, known)? else {
+    let Some(sets) = unreferenced(replica, access, seen.i, known, References::default())? else {
         return Ok(Err(ReleaseObstacle::Unreadable));
     };
     let release = |sets: &[Cid]| {
@@ -91,8 +119,9 @@ fn unreferenced(
     access: &Access<'_, '_>,
     i: u64,
     mut known: KnownSets,
+    search: References,
 ) -> Result<Option<Vec<Cid>>, ReplicaError> {
-    let found = references::since(replica, access, i)?;
+    let found = references::add_since(search, replica, access, i)?;
     // An attachment is stored before its document, so a newer one may still get a reference.
     known.retain(|cid, (manifest, _)| {
         let is_referenced = manifest.blocks.iter().any(|block| found.links.contains(block));
@@ -126,7 +155,9 @@ pub fn release_checkpoints(
         reliable.map(|(cid, (manifest, _))| (manifest.seen, *cid)).collect();
     reliable.shared_sort();
     let Some((seen, checkpoint)) = reliable.into_iter().nth_back(1) else { return Ok(None) };
-    known.retain(|_, (manifest, _)| manifest.seen.i < seen.i);
+    // A host may not have received the checkpoint that replaces the forgotten history yet.
+    let retained = replica.retained_checkpoint();
+    known.retain(|cid, (manifest, _)| manifest.seen.i < seen.i && Some(*cid) != retained);
     let sets: Vec<Cid> = known.into_keys().take(RELEASE_SETS_MAX).collect();
     let is_due = sets.len() >= count_min.max(1) && replica.may_release(access, &seen)?.is_ok();
     let (checkpoint, base, files) = (Some(checkpoint), None, None);

@@ -153,6 +153,12 @@ impl Actor {
             return Ok(());
         }
         let point = ScanPoint::of(self.engine.replica());
+        if let Collect::Expire(checkpoint, ..) = request {
+            let snapshot = Snapshot::take(self);
+            let step = move || Ok(Step::Scanned(point, snapshot.expired_releases(checkpoint)?));
+            self.pruner.spawn(request, step);
+            return Ok(());
+        }
         let sweep = match (&request, self.background_start(&request)?) {
             (Collect::Sweep(sweep, ..), _) => Sweep::clone(sweep),
             (Collect::Released(..), start @ Some(_)) => {
@@ -231,8 +237,7 @@ impl Actor {
                     self.pruner.fall_back(request, &"a write may refer to a released set".into());
                     return Ok(());
                 }
-                let released = self.sign_releases(releases)?;
-                self.pruner.queue.push_front(request.after_release(released));
+                return self.finish_scan(request, releases);
             }
             Ok(Step::Folded(mut draft)) if draft.documents == Documents::Unverified => {
                 let live = self.listeners.registry().barrier.committed(&*self.index);

@@ -6,7 +6,10 @@ use super::{Actor, Ask, PruneOutcome};
 use crate::collection::Imports;
 use crate::identity::handle::{AskError, Handle};
 use crate::order;
-use rhizome_engine::{EngineError, PruneAt, PruneHooks, Sweep, release_history};
+use rhizome_block::Cid;
+use rhizome_engine::{
+    EngineError, PruneAt, PruneHooks, Sweep, release_expired_history, release_history,
+};
 use rhizome_log::Overlay;
 use rhizome_replica::checkpoint_sync::{CertifiedCheckpoint, History};
 use rhizome_replica::{
@@ -25,6 +28,8 @@ pub enum Collect {
     Forget(Imports, Reply<Forgotten>),
     /// The rest of a `Forget`, after its release.
     Released(Released, Imports, Reply<Forgotten>),
+    /// Releases the history before a checkpoint that is older than the retention.
+    Expire(Cid, Imports, Reply<Released>),
     /// Starts a new device's journal at a downloaded checkpoint.
     Start(Box<CertifiedCheckpoint>, Reply<PruneOutcome>),
     /// Replaces that checkpoint with the history before it, which the worker takes out.
@@ -42,7 +47,7 @@ impl Collect {
     /// Whether an import may have stored attachments whose documents are not written yet.
     pub(super) fn meets_import(&self) -> bool {
         matches!(self, Self::Sweep(_, imports, _) | Self::Forget(imports, _)
-            | Self::Released(_, imports, _) if imports.are_running())
+            | Self::Released(_, imports, _) | Self::Expire(_, imports, _) if imports.are_running())
     }
 
     pub(super) fn respond(self, outcome: PruneOutcome) {
@@ -53,6 +58,7 @@ impl Collect {
             | Self::Backfill(_, reply) => drop(reply.send(Ok(outcome))),
             Self::Forget(_, reply) => drop(reply.send(Ok((outcome, Ok(false))))),
             Self::Released(released, _, reply) => drop(reply.send(Ok((outcome, released)))),
+            Self::Expire(.., reply) => drop(reply.send(Ok(Err(ReleaseObstacle::NotStored)))),
         }
     }
 }
@@ -83,6 +89,14 @@ impl Handle {
         self.rewrite(|reply| Collect::Forget(imports, reply)).await
     }
 
+    pub(crate) async fn release_expired(
+        &self,
+        checkpoint: Cid,
+        imports: Imports,
+    ) -> Result<Released, AskError> {
+        self.rewrite(|reply| Collect::Expire(checkpoint, imports, reply)).await
+    }
+
     pub(crate) async fn start_at(
         &self,
         checkpoint: CertifiedCheckpoint,
@@ -105,6 +119,15 @@ impl Actor {
     /// Handles a request on the actor, while writes wait.
     pub(super) fn collect(&mut self, request: Collect) -> Result<(), EngineError> {
         let (outcome, released) = match &request {
+            Collect::Expire(checkpoint, imports, _) => {
+                let releases = match imports.are_running() {
+                    true => Err(ReleaseObstacle::Importing),
+                    false => {
+                        self.read(|it, access| release_expired_history(it, access, *checkpoint))?
+                    }
+                };
+                return self.finish_scan(request, releases);
+            }
             Collect::Prune(at, _) => (self.prune(*at)?, Ok(false)),
             Collect::Sweep(_, imports, _) if imports.are_running() => {
                 (PruneOutcome::Refused(ReleaseObstacle::Importing.to_string().into()), Ok(false))
@@ -155,7 +178,21 @@ impl Actor {
         self.sign_releases(self.read(|it, access| release_history(it, access, checkpoint))?)
     }
 
-    pub(super) fn sign_releases(&mut self, releases: Releases) -> Result<Released, EngineError> {
+    /// Signs the releases that a scan has chosen, and continues with the request.
+    pub(super) fn finish_scan(
+        &mut self,
+        request: Collect,
+        releases: Releases,
+    ) -> Result<(), EngineError> {
+        let released = self.sign_releases(releases)?;
+        match request {
+            Collect::Expire(.., reply) => drop(reply.send(Ok(released))),
+            request => self.pruner.queue.push_front(request.after_release(released)),
+        }
+        Ok(())
+    }
+
+    fn sign_releases(&mut self, releases: Releases) -> Result<Released, EngineError> {
         let releases = match releases {
             Ok(releases) if !releases.is_empty() => releases.into_iter(),
             other => return Ok(other.map(|_| false)),

@@ -25,8 +25,8 @@ struct Claim {
 }
 
 impl Identity {
-    /// Replays the journal if this is the only attester. It passes if no replay is possible, since
-    /// forgetting history must still free a full disk and remove corrupt history.
+    /// Replays the journal if this is the only awaited attester. It passes if no replay is
+    /// possible, since forgetting history must still free a full disk and remove corrupt history.
     ///
     /// # Errors
     ///
@@ -37,9 +37,7 @@ impl Identity {
         }
         let handle = self.handle.clone();
         let look = self.handle.look(move |replica, _| {
-            let state = replica.control().committed_state();
-            let attesters = state.devices().filter(|(id, _)| state.attests(id)).count();
-            if attesters > 1 || !replica.has_applied_all() {
+            if replica.awaited_attesters().len() > 1 || !replica.has_applied_all() {
                 return None;
             }
             check_ordinary(&*handle.index.as_it_is()).ok()?;

@@ -9,14 +9,16 @@ use crate::order;
 use rhizome_block::{Block, Cid};
 use rhizome_engine::{
     BlockFilter, BlockVisitor, DiscardPlan, Engine, Journal, JournalError, PruneHooks, Rewrite,
-    Sweep, release_history,
+    Sweep, release_expired_history, release_history,
 };
 use rhizome_log::{
     BlockLocation, Blocks, ChainPosition, Gap, Index, IndexError, Overlay, ReadError, Visit,
     WriteBatch,
 };
 use rhizome_replica::checkpoint_sync::History;
-use rhizome_replica::{Access, BlockStream, JournalBase, JournalStart, Mends, PinPurpose, space};
+use rhizome_replica::{
+    Access, BlockStream, JournalBase, JournalStart, Mends, PinPurpose, Replica, ReplicaError, space,
+};
 use rhizome_store::{CompactError, Front, Mark, Mended, Moment, PointInTime, PreparedCompaction};
 use std::ops::Bound;
 use std::path::PathBuf;
@@ -52,10 +54,22 @@ impl Snapshot {
         let JournalBase::Checkpoint(checkpoint) = start.journal_base else {
             return Err("the journal would not start at a checkpoint".into());
         };
+        self.scan(|replica, access| release_history(replica, access, checkpoint))
+    }
+
+    /// Chooses the releases for the history before a checkpoint that is older than the retention.
+    pub(super) fn expired_releases(self, checkpoint: Cid) -> Result<Releases, Fallback> {
+        self.scan(|replica, access| release_expired_history(replica, access, checkpoint))
+    }
+
+    fn scan<F>(self, choose: F) -> Result<Releases, Fallback>
+    where
+        F: FnOnce(&Replica, &Access<'_, '_>) -> Result<Releases, ReplicaError>,
+    {
         let index = ReadOnly { rows: self.moment.of(&*self.index), end: self.frozen.store().end() };
         let engine = (self.reopen)(&index, &self.frozen)?;
         let access = Access { index: &mut Overlay::new(&index), blocks: &self.live };
-        Ok(release_history(engine.replica(), &access, checkpoint)?)
+        Ok(choose(engine.replica(), &access)?)
     }
 
     /// Chooses the released sets that need no journal rewrite.
