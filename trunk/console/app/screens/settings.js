@@ -2,6 +2,7 @@
 
 /** @import { Api, Context } from '../types.js' */
 import { checkHealth, repair } from '../flows/health.js';
+import { retentionCard } from '../settings/retention.tsx';
 import { appearanceCard } from '../shell/theme.ts';
 import { badge, card, facts, page, row } from '../ui/blocks.js';
 import { button, copyButton, field, formDialog, input } from '../ui/controls.js';
@@ -21,6 +22,7 @@ export function settings(context) {
     'Settings',
     'Each identity has its own keys, devices and documents.',
     card('Identities', [list, h('div.padded', identityChoices(context))]),
+    retentionCard(context),
     appearanceCard(),
     card('Maintenance', [
       row(
