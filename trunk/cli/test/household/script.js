@@ -9,8 +9,9 @@ import { PLAIN_FOLDERS } from './modes.js';
 import { Random } from './random.js';
 import { STEPS } from './steps.js';
 import { OWNERS } from './world.js';
+import { YEARS } from './years.js';
 
-export const ROWS = { ...STEPS, ...FAULTS };
+export const ROWS = { ...STEPS, ...FAULTS, ...YEARS };
 
 const COMPUTERS = Object.keys(OWNERS);
 
@@ -28,6 +29,7 @@ const ARGUMENTS = {
   file: (random) => ({ file: random.below(6) }),
   line: (random) => ({ line: random.below(MARKERS_PER_TEXT) }),
   otherLine: (random) => ({ otherLine: random.below(MARKERS_PER_TEXT) }),
+  period: (random) => ({ period: random.pick(['30d', '1y', 'forever']), space: random.below(2) }),
   force: (random) => ({ force: random.below(2) }),
   wait: (random) => ({ wait: random.below(2) }),
 };

@@ -51,6 +51,7 @@ export const STEPS = {
   advise: { weight: 1, args: ['pod'], run: advise },
   expire: { weight: 2, args: ['pod', 'folder'], run: expire },
   prune: { weight: 1, args: ['pod'], run: prune },
+  retention: { weight: 1, args: ['pod', 'period'], run: setRetention },
   backup: { weight: 1, args: ['pod'], run: (world, { pod }) => copy(world, pod, 'backup') },
   pin: { weight: 1, args: ['pod'], run: (world, { pod }) => copy(world, pod, 'pin') },
   export: { weight: 1, args: ['pod'], run: (world, { pod }) => copy(world, pod, 'export') },
@@ -201,6 +202,10 @@ async function prune(world, { pod }) {
   world.podCopies.clear();
   const created = await exitOf(pod, 'snapshot create');
   return `${created}, ${await exitOf(pod, 'snapshot prune --forget-history')}`;
+}
+
+function setRetention(_, { pod, period, space }) {
+  return exitOf(pod, 'snapshot retention', period, ...(space ? ['--space', SPACE] : []));
 }
 
 /** Ben leaves the space. His directory then no longer counts as a copy. */

@@ -5,6 +5,7 @@ import { settled } from '../../../../sdk/js/test/support/barrier.js';
 import { call } from '../../../hosting/admin/test/support.js';
 import { Pod, until } from '../../../console/test/pod.js';
 import { freeAddress } from '../../../console/test/ports.js';
+import { Clock } from '../clock.js';
 import { file } from '../story/commands.js';
 import { AREAS, SPACE, areasOf, directory, isFolder } from './areas.js';
 import { run } from './commands.js';
@@ -63,6 +64,7 @@ export class World {
   }
 
   async setUp() {
+    this.clock = await Clock.start();
     const addComputer = async (role) => (this.pods[role] = await this.newComputer(role));
     const starting = [this.newHost(), ...Object.keys(OWNERS).map(addComputer)];
     const [, laptop, desktop, ben] = await Promise.all(starting);
