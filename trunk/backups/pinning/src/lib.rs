@@ -3,6 +3,7 @@
 //! - `targets`: folders, S3 buckets, kubo nodes and pinning services behind one trait
 //! - `head`: the root block of a pinned backup
 //! - `audit`, `upload`: the two halves of a `run`
+//! - `predecessor`: starting from the blocks of a removed device
 //! - `schedule`: the stored pins, and when they run
 //! - `history`, `choice`: the backups at a target, and which one a restore takes
 //! - `methods`, `export`: the local API
@@ -18,6 +19,7 @@ mod export;
 mod head;
 mod history;
 mod methods;
+mod predecessor;
 mod reader;
 mod repair;
 mod run;

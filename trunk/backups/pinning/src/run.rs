@@ -1,18 +1,18 @@
 //! One run of a pin: audit the stored backups, upload and audit a new one, release expired ones.
 
-use crate::Events;
 use crate::audit::{Audit, fetch_head};
 use crate::head::Head;
 use crate::schedule::Entry;
 use crate::targets::{self, Namespace, Target};
 use crate::upload::Uploader;
+use crate::{Events, predecessor};
 use rhizome_api::pin::PinRun;
 use rhizome_api::{ApiError, Problem};
 use rhizome_backup::misses;
 use rhizome_block::{Block, Cid};
 use rhizome_home::clock;
 use rhizome_node::limits::Bandwidth;
-use rhizome_node::{Identity, Node};
+use rhizome_node::{Identity, Node, api_error};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
@@ -28,9 +28,8 @@ pub(crate) async fn run(
     audit: &mut Audit,
     events: &Events,
 ) -> Result<(PinRun, Vec<Cid>), ApiError> {
-    let namespace = Namespace::of(identity).await?;
-    let target = &*targets::open(&entry.location, namespace.clone())?;
-    let (mut heads, stored) = survey(target, &namespace, entry, audit, events).await?;
+    let target = &*targets::open(&entry.location, Namespace::of(identity).await?)?;
+    let (mut heads, stored) = survey(target, identity, entry, audit, events).await?;
     let (mut uploader, mut failed) = (Uploader::new(target, stored, events), Vec::new());
     let folder = Path::new(&entry.location.address);
     let scratch = if folder.is_absolute() { folder } else { node.dir() };
@@ -149,11 +148,18 @@ async fn release_others(
 /// Audits this device's backups at the target. Returns their heads, and the stored blocks.
 async fn survey(
     target: &dyn Target,
-    namespace: &Namespace,
+    identity: &Identity,
     entry: &Entry,
     audit: &mut Audit,
     events: &Events,
 ) -> Result<(Vec<Head>, BTreeSet<Cid>), ApiError> {
+    let namespace = Namespace::of(identity).await?;
+    if entry.last.is_none()
+        && let Err(error) = predecessor::copy_blocks(identity, entry, &namespace, target).await
+    {
+        let error = api_error::with_causes(&targets::redact(error, &entry.location));
+        tracing::info!(%error, "cannot copy the blocks of a removed device; uploading them");
+    }
     let (mut backups, listed) = (target.backups().await?, target.list().await?);
     backups.retain(|backup| backup.device == namespace.device);
     if let Some(lost) = entry.last.as_ref().and_then(|last| last.root.parse().ok())

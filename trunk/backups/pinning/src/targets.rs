@@ -124,6 +124,12 @@ pub(crate) trait Target: Send + Sync {
         self.retain(live).await
     }
 
+    /// Copies another device's blocks into this namespace, if that takes no upload. The other
+    /// namespace is only read.
+    async fn copy_from(&self, _device: &str) -> Result<(), ApiError> {
+        Ok(())
+    }
+
     /// Whether it stores small blocks in packs.
     fn has_packs(&self) -> bool {
         false

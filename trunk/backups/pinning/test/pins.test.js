@@ -60,6 +60,15 @@ async function addAndUpdate(pod, ...target) {
   return second;
 }
 
+/** The blocks of the removed device are copied at the target, and make a complete backup. */
+async function addAsReplacement(pod, ...target) {
+  const first = await runPin(pod, 'add', 'spare', ...target);
+  assert.ok(first.bytes_uploaded < 50_000, JSON.stringify(first));
+  const { blocks, blocks_audited, blocks_damaged } = await runPin(pod, 'verify', 'spare');
+  assert.deepEqual([blocks_audited, blocks_damaged], [blocks, 0]);
+  return first;
+}
+
 /** Makes three backups, keeps two, and restores the older one by its date. */
 async function restoreByDate(t, pod, ...target) {
   for (const day of [1, 2, 3]) {
@@ -185,7 +194,7 @@ test('a folder', async (t) => {
     assert.match(await restored.output(['data', 'get', 'songs/one', '--space', 'Band']), /Overture/);
 
     const before = filesIn(disk).sort();
-    const { root } = await runPin(restored, 'add', 'spare', disk);
+    const { root } = await addAsReplacement(restored, disk);
     const { backup, others } = await restored.run('pin', 'export', 'spare', join(out, 'newest.car'));
     assert.deepEqual([backup.root, others.length], [root, 1]);
     await restored.run('pin', 'remove', 'spare', '--delete', '--yes');
@@ -228,7 +237,7 @@ test('an S3 bucket restores, and its credentials stay private', { skip: lacks('m
   assert.ok(!(changed + (await pod.output(['status']))).includes(SECRET));
   assert.equal(statSync(join(pod.dir, 'pins.json')).mode & 0o077, 0);
   await restoreByDate(t, pod, ...target);
-  await loseAndRestore(t, pod, ...target);
+  await addAsReplacement(await loseAndRestore(t, pod, ...target), ...target);
 });
 
 test('IPFS', { skip: lacks('ipfs') }, async (t) => {

@@ -197,6 +197,24 @@ impl Target for Folder {
         })
     }
 
+    /// Creates hard links, which take no space. It fails on a file system that has none.
+    async fn copy_from(&self, device: &str) -> Result<(), ApiError> {
+        self.blocking(|| {
+            let (source, mut folders) = (self.owner.join(device), vec![self.device()]);
+            create_dirs(&folders)?;
+            for folder in (0..=u8::MAX).map(|byte| format!("{byte:02x}")).chain(["packs".into()]) {
+                let (from, to) = (source.join(&folder), self.device().join(&folder));
+                let files = names(&from)?;
+                if !files.is_empty() {
+                    create_dirs(std::slice::from_ref(&to))?;
+                    files.iter().try_for_each(|it| link(&from.join(it), &to.join(it)))?;
+                    folders.push(to);
+                }
+            }
+            sync_paths(&self.owner, &folders)
+        })
+    }
+
     /// Roots go first, so that an interruption leaves no backup without its blocks.
     async fn retain(&self, live: &BTreeSet<Cid>) -> Result<(), ApiError> {
         let mut expired = self.backups().await?;
@@ -282,6 +300,13 @@ fn create_dirs(paths: &[PathBuf]) -> io::Result<()> {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
         created => created,
     })
+}
+
+fn link(original: &Path, link: &Path) -> io::Result<()> {
+    match fs::hard_link(original, link) {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
+        linked => or_absent(linked),
+    }
 }
 
 fn names(folder: &Path) -> io::Result<Vec<String>> {

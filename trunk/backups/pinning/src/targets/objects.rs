@@ -110,6 +110,25 @@ impl Target for Objects {
         self.write(self.root_key(root), Vec::new()).await
     }
 
+    /// The server copies the objects. Those that an interrupted run copied are skipped.
+    async fn copy_from(&self, device: &str) -> Result<(), ApiError> {
+        let (from, to) = (self.key(device), self.key(&self.namespace.device));
+        let own = self.store.list(Some(&to)).map_ok(|object| object.location);
+        let own: BTreeSet<Key> = own.try_collect().await.map_err(|error| self.failed(&error))?;
+        let copy = |source: Key| {
+            let name =
+                source.to_string().strip_prefix(&from.to_string()).map(|it| format!("{to}{it}"));
+            let copy = name.map(Key::from).filter(|copy| !own.contains(copy));
+            async move {
+                let Some(copy) = copy else { return Ok(()) };
+                self.store.copy(&source, &copy).await
+            }
+        };
+        let sources = self.store.list(Some(&from)).map_ok(|object| object.location);
+        let copied = sources.try_for_each_concurrent(REQUESTS_MAX, copy).await;
+        copied.map_err(|error| self.failed(&error))
+    }
+
     /// Roots go first, so that an interruption leaves no backup without its blocks.
     async fn retain(&self, live: &BTreeSet<Cid>) -> Result<(), ApiError> {
         let mut expired = self.backups().await?;

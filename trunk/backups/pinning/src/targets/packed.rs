@@ -246,6 +246,12 @@ impl Target for Packed {
         self.sweep(live, true).await
     }
 
+    async fn copy_from(&self, device: &str) -> Result<(), ApiError> {
+        let copied = self.store.copy_from(device).await;
+        self.state().is_current = false;
+        copied
+    }
+
     fn has_packs(&self) -> bool {
         true
     }
