@@ -103,8 +103,16 @@ fn messages() -> Vec<(&'static str, Message)> {
         ("kept", Message::Kept { pins }),
         ("declined", Message::Declined { pins: vec![cid(b"manifest")] }),
         ("lacks", Message::Lacks { cids: vec![cid(b"block")] }),
+        ("set-digests", Message::Sets(crate::SetMessage::Digests(bytes(&[7; 32])))),
+        ("set-split", Message::Sets(crate::SetMessage::Split(vec![crate::SetRange::HELD]))),
+        ("set-list", Message::Sets(set_list())),
         ("reach", Message::Reach { devices: vec![keys().device_id()], order: 7 }),
     ]
+}
+
+fn set_list() -> crate::SetMessage {
+    let (held, known) = (vec![cid(b"manifest")], vec![cid(b"listed")]);
+    crate::SetMessage::List { ranges: vec![crate::SetRange::KNOWN], held, known }
 }
 
 #[test]

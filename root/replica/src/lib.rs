@@ -95,9 +95,10 @@ pub use peers::backlogs::TIMER_INTERVAL_MS;
 pub use peers::message::{
     ControlHead, Hello, MESSAGE_BYTES_MAX, Message, MessageError, MessageKind, Part,
 };
+pub use peers::set_digests::{SetMessage, SetRange};
 pub use peers::support::{Feature, SUPPORT_LEVEL};
 pub use peers::verified_run::{RunKey, VerifiedRun};
-pub use pins::cache::plan::{CachePlan, CachePolicy, CacheView};
+pub use pins::cache::plan::{CachePlan, CachePolicy, CacheStamp, CacheView};
 pub use pins::cache::{CacheChange, VisitSet, held_file_sets, listed_file_sets};
 pub use pins::manifest::{Manifest, ManifestError, ManifestKind, PIN_BLOCKS_MAX, PinPurpose};
 pub use pins::tree::{Listing, ManifestNode};

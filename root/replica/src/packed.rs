@@ -99,19 +99,20 @@ pub fn live_in_pack(access: &crate::Access, pack: u32, cids: Vec<Cid>) -> Result
     Ok(live)
 }
 
-/// The live blocks that their packs lack, at most [`LOST_MAX`]. `intact` verifies one pack and
-/// returns its blocks.
+/// The live blocks that the `selected` packs lack, at most [`LOST_MAX`]. `intact` verifies one pack
+/// and returns its blocks.
 ///
 /// # Errors
 ///
 /// The outer error is that of the index, the inner one that of `intact`.
 pub fn lost_in_packs<E>(
     index: &dyn Index,
+    selected: &dyn Fn(u32) -> bool,
     intact: &mut dyn FnMut(u32) -> Result<BTreeSet<Cid>, E>,
 ) -> Result<Result<Vec<Lost>, E>, ReplicaError> {
     let mut packs: BTreeMap<u32, Vec<Cid>> = BTreeMap::new();
     visit_blocks(index, &mut |cid, location| {
-        if let Some(pack) = location.pack() {
+        if let Some(pack) = location.pack().filter(|pack| selected(*pack)) {
             packs.entry(pack).or_default().push(cid);
         }
     })?;

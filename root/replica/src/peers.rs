@@ -14,6 +14,7 @@
 //! - `older_peers`: a flat manifest for a peer that cannot read trees
 //! - `outdated`: devices that cannot enforce write rules
 //! - `reach`: which devices are reachable through which peer
+//! - `set_digests`: comparing the sets of two devices without listing them
 //! - `support`: which optional formats each device can read
 //! - `verified_run`: runs that the driver verified on another thread
 
@@ -26,6 +27,7 @@ pub(crate) mod offers;
 pub(crate) mod older_peers;
 mod outdated;
 pub(crate) mod reach;
+pub(crate) mod set_digests;
 pub(crate) mod support;
 pub(crate) mod verified_run;
 
@@ -37,6 +39,7 @@ use crate::peers::backlogs::{Backlog, Standby};
 use crate::peers::checkpoint_positions::CheckpointPositions;
 use crate::peers::offers::Offers;
 use crate::peers::older_peers::Probe;
+use crate::peers::set_digests::{COMPARED_SETS_MIN, SetExchange};
 use crate::peers::support::Support;
 use crate::pins::fetch::Pace;
 use crate::{
@@ -94,7 +97,7 @@ pub(crate) struct Peer {
     pub greeted: bool,
     /// Its connection has stalled, and it has said nothing since.
     pub is_stalled: bool,
-    /// We said hello to it.
+    /// We have sent it a hello, or begun the comparison of sets that ends with one.
     pub hello_sent: bool,
     /// What to ship it.
     pub session: Session,
@@ -110,6 +113,8 @@ pub(crate) struct Peer {
     pub control_end: Option<Cid>,
     /// Sets of blocks it holds.
     pub kept: BTreeSet<Cid>,
+    /// The comparison of sets, until its hello.
+    pub sets: SetExchange,
     /// Those that it is offered.
     pub offers: Offers,
     /// How far the order was when it was last told.
@@ -162,6 +167,7 @@ impl Peer {
             control: None,
             control_end: None,
             kept: BTreeSet::new(),
+            sets: SetExchange::default(),
             offers: Offers::default(),
             losing_records_sent: false,
             base_sent: false,
@@ -202,6 +208,8 @@ pub(crate) struct Peers {
     is_disk_full: bool,
     /// The driver has stepped [`crate::Input::TimerStarted`].
     has_timer: bool,
+    /// With this many sets, a handshake compares digests.
+    compared_sets_min: usize,
 }
 
 impl Peers {
@@ -217,6 +225,7 @@ impl Peers {
             retry_after_control: BTreeSet::new(),
             is_disk_full: false,
             has_timer: false,
+            compared_sets_min: COMPARED_SETS_MIN,
         })
     }
 

@@ -26,6 +26,7 @@ mod reissue;
 mod removed;
 mod repair;
 mod seal;
+mod set_digests;
 mod sharing;
 mod support;
 mod thief;

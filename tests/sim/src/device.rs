@@ -57,6 +57,8 @@ pub struct Device {
     pub upgrades_fold: bool,
     /// Whether it is [pipelined].
     pub is_pipelined: bool,
+    /// Whether its handshakes compare digests even of few sets.
+    pub compares_digests: bool,
     genesis: Genesis,
     recorder: Recorder,
     memory: MemoryDisk,
@@ -144,6 +146,7 @@ impl Device {
             engine: None,
             upgrades_fold: false,
             is_pipelined: false,
+            compares_digests: false,
             disk,
             peers: BTreeMap::new(),
             met: BTreeSet::new(),
@@ -167,6 +170,7 @@ impl Device {
         let mut twin = Self {
             upgrades_fold: false,
             is_pipelined: false,
+            compares_digests: false,
             kind: self.kind,
             keys: self.keys.clone(),
             skew_ms: self.skew_ms,
@@ -339,6 +343,9 @@ impl Device {
         let engine = self.engine.as_mut().expect("only a device that is on does something");
         let store = self.store.as_ref().expect("a device that is on has a store");
         engine.write_from(self.first_incarnation);
+        if self.compares_digests {
+            engine.set_compared_sets_min(0);
+        }
         if self.is_pipelined {
             engine.apply_in_slices(pipelined::SLICE_EVENTS);
             let verify = |input| pipelined::verify_ahead(engine.replica(), input);
@@ -442,7 +449,8 @@ impl Device {
             report.damages.iter().map(Damage::gap).filter(|gap| !mended.contains(gap)).collect();
         let mut lost = inventory.lost(&self.index).expect("memory answers");
         let cids = |intact: Vec<(Cid, _)>| intact.into_iter().map(|(cid, _)| cid).collect();
-        let packed = lost_in_packs(&self.index, &mut |pack| store.packs().verify(pack).map(cids));
+        let packed =
+            lost_in_packs(&self.index, &|_| true, &mut |pack| store.packs().verify(pack).map(cids));
         lost.extend(packed.expect("memory answers").expect("packs that were written can be read"));
         gaps.extend(inventory.cut_off(&lost, &gaps));
         Repair { lost, gaps }

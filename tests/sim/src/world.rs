@@ -31,6 +31,9 @@ use rhizome_replica::{
 };
 use std::collections::{BTreeMap, BTreeSet};
 
+/// In these runs, handshakes compare digests, which otherwise takes more sets than a run has.
+const DIGEST_SEEDS: std::ops::Range<u64> = 5_000_000..6_000_000;
+
 /// Tickets from here on are commands'.
 const COMMANDS: u64 = 1 << 40;
 
@@ -56,6 +59,8 @@ pub struct World {
     pub rules: MergeRules,
     /// Whether devices are [pipelined](crate::pipelined).
     pub is_pipelined: bool,
+    /// Whether handshakes compare digests even of few sets.
+    compares_digests: bool,
     /// What happens by chance.
     pub dice: Dice,
     /// The true time.
@@ -134,6 +139,7 @@ impl World {
             load: Load::of(seed),
             rules,
             is_pipelined: seed >= crate::pipelined::PIPELINED_SEEDS,
+            compares_digests: DIGEST_SEEDS.contains(&seed),
             is_unsteady: seed >= UNSTEADY_SEEDS,
             dice,
             now_ms: BEGIN_MS,
@@ -300,6 +306,7 @@ impl World {
         let device = &mut self.devices[at];
         device.upgrades_fold = self.rules != MergeRules::First;
         device.is_pipelined = self.is_pipelined;
+        device.compares_digests = self.compares_digests;
         let done = device.batch(self.now_ms, &mut self.dice, inputs);
         let id = device.id();
         self.note("step", &id.0);

@@ -46,8 +46,9 @@ const WORLDS: &[Worlds] = &[
 ];
 
 /// From these seeds on devices are busy (`tests/sim/src/busy.rs`), and voters unsteady besides
-/// (`tests/sim/src/unsteady.rs`), and then also pipelined (`tests/sim/src/pipelined.rs`).
-const HARDER_SEEDS: [u64; 3] = [2_000_000, 3_000_000, 4_000_000];
+/// (`tests/sim/src/unsteady.rs`), and then also pipelined (`tests/sim/src/pipelined.rs`). From
+/// the last on, they also compare digests of their sets.
+const HARDER_SEEDS: [u64; 4] = [2_000_000, 3_000_000, 4_000_000, 5_000_000];
 
 /// From these seeds on, an identity switches its merge rules during the run, or keeps the first
 /// version (`tests/sim/src/merge_rules.rs`). All other sweeps use the current rules.

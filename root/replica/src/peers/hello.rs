@@ -10,7 +10,7 @@ use crate::peers::Peer;
 use crate::peers::offers::NAMES_MAX;
 use crate::pins::pins_held;
 use crate::{Hello, Io, Logs, Membership, Message, Order, Peers, Result};
-use rhizome_block::Gather;
+use rhizome_block::{Cid, Gather};
 use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, Session};
 
@@ -55,8 +55,9 @@ impl Peers {
         self.peers.insert(device, Peer::new(self.device()));
     }
 
-    /// Records what the peer announced. Returns `false` if it is no longer connected.
-    pub(crate) fn accept_hello(&mut self, device: DeviceId, hello: &Hello) -> bool {
+    /// Records what the peer announced, and `more` sets that it holds. Returns `false` if it is no
+    /// longer connected.
+    pub(crate) fn accept_hello(&mut self, device: DeviceId, hello: &Hello, more: &[Cid]) -> bool {
         let Hello { control, order, ref pins, .. } = *hello;
         let Some(peer) = self.peers.get_mut(&device) else { return false };
         self.last_heads.remove(&device);
@@ -68,7 +69,7 @@ impl Peers {
         }
         (peer.control, peer.control_end) = (Some(control), Some(control.record));
         (peer.order_at, peer.order_end, peer.order_sent) = (order.i, order, order.i);
-        peer.kept = pins.iter().copied().gather();
+        peer.kept = pins.iter().chain(more).copied().gather();
         true
     }
 
@@ -93,13 +94,17 @@ pub(crate) fn send_hello(
     io: &mut Io,
     device: DeviceId,
 ) -> Result<()> {
-    let hello = Hello {
+    let pins = pins_held(io.access)?.into_iter().take(NAMES_MAX).collect();
+    io.send(device, Message::Hello(Hello { pins, ..hello_without_sets(members, logs, order) }));
+    Ok(())
+}
+
+pub(crate) fn hello_without_sets(members: &Membership, logs: &Logs, order: &Order) -> Hello {
+    Hello {
         control: members.control_head(),
         order: order.end(),
         // The other messages follow once it is greeted.
         heads: logs.signed_heads().into_iter().take(NAMES_MAX).collect(),
-        pins: pins_held(io.access)?.into_iter().take(NAMES_MAX).collect(),
-    };
-    io.send(device, Message::Hello(hello));
-    Ok(())
+        pins: Vec::new(),
+    }
 }

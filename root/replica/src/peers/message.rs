@@ -3,6 +3,7 @@
 //! One message is one frame. A session opens with [`Message::Hello`] from both sides; after that
 //! each side says what moved. Drawn in `docs/format/session.md`.
 
+use crate::SetMessage;
 use rhizome_block::{CborError, Cid, Version, decode, encode, kind};
 use rhizome_cluster::Certificate;
 use rhizome_identity::DeviceId;
@@ -197,6 +198,9 @@ pub enum Message {
         /// Their CIDs.
         cids: Vec<Cid>,
     },
+    /// Precedes a hello without sets. Browsers never propose this, and omit its decoder.
+    #[cfg_attr(target_family = "wasm", serde(skip))]
+    Sets(SetMessage),
     /// The sender reaches these devices now, and passes on what they say. It travels beside the
     /// session's stream, so it may overtake other messages, and earlier programs do not see it.
     Reach {

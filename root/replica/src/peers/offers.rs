@@ -3,6 +3,7 @@
 //! A hello lists the peer's sets. After that only changes are examined, so the cost per set does
 //! not depend on their number.
 
+use crate::pins::cache::HAS_CACHE;
 use crate::pins::remote::learn_sets;
 use crate::pins::{KEPT_MAX, pins_held};
 use crate::{
@@ -12,6 +13,7 @@ use crate::{
 use rhizome_block::Cid;
 use rhizome_identity::{DeviceId, DeviceKind};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 /// This many offers may be unacknowledged, whatever their size.
 const SETS_AT_ONCE: usize = 4;
@@ -33,9 +35,15 @@ pub(crate) struct Offers {
     open: Vec<(Cid, usize)>,
     /// The sets held here that it has declined since its last hello.
     declined: BTreeSet<Cid>,
+    /// The others that it declined in a comparison of digests, sorted.
+    listed: Option<Arc<[Cid]>>,
 }
 
 impl Offers {
+    pub(crate) fn listed(&self) -> Option<Arc<[Cid]>> {
+        self.listed.clone()
+    }
+
     /// Whether the peer has declined sets, and has all others.
     pub(crate) fn is_rest_declined(&self) -> bool {
         !self.declined.is_empty() && self.open.is_empty()
@@ -48,21 +56,30 @@ impl Offers {
 }
 
 impl Peers {
-    /// Restarts the offers to a peer that has sent a hello.
+    /// Restarts the offers to a peer that has sent a hello. After a comparison of digests, the sets
+    /// that it has `declined` are known, and it needs no list of ours.
     pub(crate) fn offer_all(
         &mut self,
         members: &Membership,
         releases: &Releases,
         io: &mut Io,
         device: DeviceId,
+        declined: Option<Vec<Cid>>,
     ) -> Result<()> {
-        let mut held = pins_held(io.access)?;
-        // These did not fit into our hello.
-        for pins in held.chunks(NAMES_MAX).skip(1) {
-            io.send(device, Message::Kept { pins: pins.to_vec() });
+        let (mut held, mut offers) = (pins_held(io.access)?, Offers::default());
+        if let Some(declined) = declined.filter(|_| HAS_CACHE) {
+            let is_declined = |set: &mut Cid| declined.binary_search(set).is_ok();
+            offers.declined.extend(held.extract_if(.., is_declined));
+            let is_listed = |set: &Cid| !offers.declined.contains(set);
+            offers.listed = Some(declined.into_iter().filter(is_listed).collect());
+        } else {
+            // These did not fit into our hello.
+            for pins in held.chunks(NAMES_MAX).skip(1) {
+                io.send(device, Message::Kept { pins: pins.to_vec() });
+            }
         }
         if let Some(peer) = self.peers.get_mut(&device) {
-            peer.offers = Offers::default();
+            peer.offers = offers;
         }
         // Offered first, because a full host accepts no other set.
         held.extend(releases.retained_checkpoint(members));

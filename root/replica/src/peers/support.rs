@@ -54,6 +54,8 @@ pub enum Feature {
     MoreRequests,
     /// Pruning and releases do not wait for browsers.
     AbsentBrowsers,
+    /// Digests instead of the lists of sets, if both sides of a connection propose them.
+    SetDigests,
 }
 
 impl Feature {
@@ -65,7 +67,8 @@ impl Feature {
             Self::FolderDeletion
             | Self::AttachmentRelease
             | Self::MoreRequests
-            | Self::AbsentBrowsers => 3,
+            | Self::AbsentBrowsers
+            | Self::SetDigests => 3,
         }
     }
 }
@@ -84,6 +87,10 @@ impl Statement {
     pub(crate) fn sign(keys: &SigningKeys, level: u32) -> Self {
         let sig = keys.sign(SIGN_DOMAIN, &level.to_be_bytes());
         Self { k: SupportKind, v: Version, level, author: keys.device_id(), sig }
+    }
+
+    pub(crate) const fn has(&self, feature: Feature) -> bool {
+        self.level >= feature.level()
     }
 
     pub(crate) fn is_authentic(&self) -> bool {

@@ -12,7 +12,7 @@ use crate::{
     Access, Batch, Discard, Feature, Io, Manifest, Membership, Message, Peers, Releases, Result,
     Transfers, has_block,
 };
-use plan::{CachePolicy, CacheView};
+use plan::{CachePolicy, CacheStamp, CacheView};
 use rhizome_block::{Block, Cid};
 use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_log::{Index, scan_prefix};
@@ -94,20 +94,40 @@ impl Transfers {
         Ok(())
     }
 
+    pub(crate) fn cache_stamp(
+        &self,
+        members: &Membership,
+        peers: &Peers,
+        releases: &Releases,
+    ) -> CacheStamp {
+        let live = members.state().devices().filter(|(_, one)| one.is_live());
+        let evictable = Evictable::new(members, peers, releases);
+        CacheStamp {
+            is_on_demand: self.is_on_demand,
+            may_cache: may_cache(members),
+            is_supported: peers.lacking(members, Feature::FileSets).is_empty(),
+            live: live.map(|(id, _)| id).collect(),
+            hosted_sets: evictable.hosts.iter().map(|sets| sets.len()).collect(),
+            releases: evictable.valid_releases,
+            incoming: self.fetching.keys().copied().collect(),
+        }
+    }
+
     pub(crate) fn cache_view(
         &self,
         members: &Membership,
         peers: &Peers,
         releases: &Releases,
     ) -> CacheView {
-        let live = members.state().devices().filter(|(_, one)| one.is_live());
+        let CacheStamp { is_on_demand, may_cache, is_supported, live, .. } =
+            self.cache_stamp(members, peers, releases);
         let evictable = Evictable::new(members, peers, releases);
         let candidates = evictable.hosts.first().into_iter().flat_map(|sets| sets.iter());
         CacheView {
-            is_on_demand: self.is_on_demand,
-            may_cache: may_cache(members),
-            is_supported: peers.lacking(members, Feature::FileSets).is_empty(),
-            live: live.map(|(id, _)| id).collect(),
+            is_on_demand,
+            may_cache,
+            is_supported,
+            live,
             evictable: candidates.filter(|set| evictable.contains(set)).copied().collect(),
             incoming: self.incoming_manifests().map(<[u8]>::to_vec).collect(),
         }

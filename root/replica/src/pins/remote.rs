@@ -51,12 +51,17 @@ pub(crate) fn learn_sets(
 
 /// Forgets a peer's acknowledgements of the attachments that its hello no longer names. It has
 /// evicted them, or was restored from a backup.
-pub(crate) fn forget_unnamed(peers: &Peers, access: &mut Access, device: DeviceId) -> Result<()> {
+pub(crate) fn forget_unnamed(
+    peers: &Peers,
+    access: &mut Access,
+    device: DeviceId,
+    is_complete: bool,
+) -> Result<()> {
     let Some(named) = peers.get(&device).map(|peer| &peer.kept).filter(|_| HAS_CACHE) else {
         return Ok(());
     };
     // A full hello names the lowest CIDs, and the others follow.
-    let last = named.last().filter(|_| named.len() >= NAMES_MAX);
+    let last = named.last().filter(|_| !is_complete && named.len() >= NAMES_MAX);
     let (prefix, mut unnamed) = ([&[rows::space::KEPT], &device.0[..]].concat(), Vec::new());
     access.index.scan_prefix(&prefix, &mut |key, _| {
         let is_unnamed = |set: &Cid| !named.contains(set) && last.is_none_or(|last| set < last);

@@ -1,7 +1,7 @@
 //! Pin sets and single blocks.
 
 use crate::peers::hello::send_hello;
-use crate::pins::cache::plan::CacheView;
+use crate::pins::cache::plan::{CacheStamp, CacheView};
 use crate::pins::cache::{CacheChange, HAS_CACHE, may_cache};
 use crate::pins::manifest::DIRECTORY_ONLY_SUFFIX;
 use crate::pins::{can_send_manifest, read_block, store_block, with_root};
@@ -12,6 +12,7 @@ use crate::{
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Gather};
 use rhizome_identity::DeviceId;
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 impl Replica {
     /// Stores a pin set that this device created.
@@ -150,7 +151,7 @@ impl Replica {
     ) -> Result<()> {
         let Self { members, logs, order, peers, releases, transfers, batch, .. } = self;
         if transfers.change_cache(members, peers, releases, batch, io, change)? {
-            for device in peers.greeted() {
+            for device in peers.informed() {
                 send_hello(members, logs, order, io, device)?;
             }
         }
@@ -162,6 +163,12 @@ impl Replica {
     #[must_use]
     pub fn cache_view(&self) -> CacheView {
         self.transfers.cache_view(&self.members, &self.peers, &self.releases)
+    }
+
+    /// Shows whether [`Self::cache_view`] may have changed.
+    #[must_use]
+    pub fn cache_stamp(&self) -> CacheStamp {
+        self.transfers.cache_stamp(&self.members, &self.peers, &self.releases)
     }
 
     /// Whether this device may leave file sets to a cloud peer, once all devices support that.
@@ -211,6 +218,18 @@ impl Replica {
     /// The sets that a connected peer has reported storing.
     pub fn sets_of(&self, peer: &DeviceId) -> impl Iterator<Item = Cid> {
         self.peers.get(peer).into_iter().flat_map(|peer| peer.kept.iter().copied())
+    }
+
+    /// The sorted sets that are not held here, and that a peer declined in its handshake without a
+    /// [`Message::Declined`].
+    #[must_use]
+    pub fn sets_listed_by(&self, peer: &DeviceId) -> Option<Arc<[Cid]>> {
+        self.peers.get(peer)?.offers.listed()
+    }
+
+    /// Compares digests from this many sets on, until the replica is reopened. For tests.
+    pub const fn set_compared_sets_min(&mut self, count: usize) {
+        self.peers.set_compared_sets_min(count);
     }
 
     /// The size of the file sets that are being fetched, including what has arrived of them.

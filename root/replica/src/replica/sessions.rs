@@ -11,14 +11,16 @@ use crate::logs::write::BATCH_EVENTS_MAX;
 use crate::peers::backlogs::is_full_run;
 use crate::peers::hello::send_hello;
 use crate::peers::offers::NAMES_MAX;
+use crate::peers::set_digests::{Local, is_proposal};
 use crate::peers::support::{Statement, VERSION};
 use crate::peers::verified_run::{Contents, current_payloads};
-use crate::peers::{Peer, is_full};
+use crate::peers::{Peer, Peers, is_full};
 use crate::pins::cache::HAS_CACHE;
 use crate::pins::remote::{forget_unnamed, learn_sets};
 use crate::pins::{pins_held, send_blocks};
 use crate::{
-    Access, CloseReason, Effect, Feature, Hello, Io, Message, Replica, Result, RunKey, Tick,
+    Access, CloseReason, Effect, Feature, Hello, Io, Message, Replica, Result, RunKey, SetMessage,
+    Tick,
 };
 use rhizome_block::planted::{Bug, planted};
 use rhizome_block::{Cid, decode, peek_kind, peek_version};
@@ -43,11 +45,20 @@ impl Replica {
         self.peers.note_received(device, tick.now_ms);
         match self.members.state().is_live(&device) {
             _ if !self.peers.is_connected(&device) => {}
-            true => self.dispatch_message(io, device, received)?,
+            true => {
+                let (peers, local) = self.handshake_parts();
+                peers.settle_proposal(local, io, device, &received.0)?;
+                self.dispatch_message(io, device, received)?;
+            }
             false => self.receive_from_non_member(io, device, received.0)?,
         }
         self.reissue_forked_events(tick, io.access)?;
         self.reform_after_restore(io, tick)
+    }
+
+    fn handshake_parts(&mut self) -> (&mut Peers, Local<'_>) {
+        let Self { members, logs, order, peers, releases, transfers, .. } = self;
+        (peers, Local { members, logs, order, releases, is_on_demand: transfers.is_on_demand() })
     }
 
     fn dispatch_message(
@@ -59,6 +70,7 @@ impl Replica {
         let Self { keys, members, order, peers, damage, releases, transfers, batch, .. } = self;
         match message {
             Message::Hello(hello) => self.greet(io, device, hello)?,
+            Message::Sets(message) => self.receive_sets(io, device, message)?,
             Message::Introduce => members.send_records(device, 1, io.effects),
             Message::Control { records } => self.take_control(io, device, records)?,
             Message::Order { entries, certificate } => {
@@ -90,10 +102,7 @@ impl Replica {
                 true => send_base(keys, members, order, peers, io, device)?,
                 false => damage.take_copies(members, peers, batch, io, device, blocks)?,
             },
-            Message::Seals { seals } => {
-                let seals = self.take_support(io, device, seals)?;
-                self.take_seals(device, &seals, io.effects);
-            }
+            Message::Seals { seals } => self.receive_seals(io, device, seals)?,
             Message::Begin { base, manifest, certificate } => {
                 self.receive_base(io, device, &base, &manifest, certificate)?;
             }
@@ -118,6 +127,17 @@ impl Replica {
                 peers.receive_reach(members, order, device, devices, position, io.effects);
             }
         }
+        Ok(())
+    }
+
+    fn receive_sets(&mut self, io: &mut Io, device: DeviceId, message: SetMessage) -> Result<()> {
+        let (peers, local) = self.handshake_parts();
+        peers.receive_sets(local, io, device, message)
+    }
+
+    fn receive_seals(&mut self, io: &mut Io, device: DeviceId, items: Vec<ByteBuf>) -> Result<()> {
+        let seals = self.take_support(io, device, items)?;
+        self.take_seals(device, &seals, io.effects);
         Ok(())
     }
 
@@ -320,7 +340,10 @@ impl Replica {
             self.peers.iter().filter(waits).map(|(device, _)| *device).collect();
         for device in devices {
             let Some((is_first, hello)) = self.peers.start_greeting(device) else { continue };
-            if is_first {
+            let Self { keys, members, peers, .. } = self;
+            if is_first
+                && (hello.is_some() || !peers.propose_comparison(keys, members, io, device)?)
+            {
                 send_hello(&self.members, &self.logs, &self.order, io, device)?;
             }
             if let Some(hello) = hello {
@@ -330,7 +353,7 @@ impl Replica {
         Ok(())
     }
 
-    /// A non-member may send only a hello and control records.
+    /// A non-member may send only a hello, a proposal to compare sets, and control records.
     fn receive_from_non_member(
         &mut self,
         io: &mut Io,
@@ -355,19 +378,32 @@ impl Replica {
                     io.close(device, self.members.refusal(&device));
                 }
             }
+            // Any response makes it send its hello. A removed device already has one.
+            message if is_proposal(&device, &message) => {
+                if self.members.state().device(&device).is_none() {
+                    io.send(device, Message::Introduce);
+                }
+            }
             _ => io.close(device, self.members.refusal(&device)),
         }
         Ok(())
     }
 
-    fn greet(&mut self, io: &mut Io, device: DeviceId, hello: Hello) -> Result<()> {
+    fn greet(&mut self, io: &mut Io, device: DeviceId, mut hello: Hello) -> Result<()> {
         let ours = self.logs.durable_heads(&self.batch);
-        if !self.peers.accept_hello(device, &hello) {
+        let (peers, local) = self.handshake_parts();
+        let (mut confirmed, mut declined) = (Vec::new(), None);
+        if let Some(sets) = peers.end_comparison(local, io, device)? {
+            (hello.pins, confirmed, declined) = (sets.named, sets.confirmed, Some(sets.declined));
+        }
+        if !self.peers.accept_hello(device, &hello, &confirmed) {
             return Ok(());
         }
         let Hello { control, order: end, heads, pins } = hello;
-        forget_unnamed(&self.peers, io.access, device)?;
-        self.transfers.decline_listed(&self.peers, io, device)?;
+        forget_unnamed(&self.peers, io.access, device, declined.is_some())?;
+        if declined.is_none() {
+            self.transfers.decline_listed(&self.peers, io, device)?;
+        }
         learn_sets(&self.keys, &self.members, &self.releases, io, device, &pins)?;
         if self.members.height_of(&control.record).is_some() {
             self.peers.compare_end(&self.members, &self.order, io, device, end)?;
@@ -396,7 +432,7 @@ impl Replica {
         {
             self.peers.send_losing_records(&self.members, device, io.effects);
         }
-        self.peers.offer_all(&self.members, &self.releases, io, device)?;
+        self.peers.offer_all(&self.members, &self.releases, io, device, declined)?;
         self.offer_checkpoint(io, device)?;
         self.send_base_to_browser(io, device)?;
         self.peers.send_reach(&self.members, &self.order, io.effects);

@@ -13,6 +13,7 @@ mod expiry;
 mod extract;
 mod fingerprints;
 mod full_host;
+mod growth;
 pub mod harness;
 mod hazards;
 mod lifecycle;

@@ -9,7 +9,7 @@ use std::net::TcpStream;
 
 const MEMORY_CAP: u64 = 256 << 20;
 
-async fn restart_with(cloud: &mut Node, settings: &str) {
+pub async fn restart_with(cloud: &mut Node, settings: &str) {
     cloud.kill();
     std::fs::create_dir_all(&cloud.dir).unwrap();
     let config = format!("[pod]\nmetrics = '{}'\n{settings}\n", cloud.listen);

@@ -4,6 +4,7 @@
 //! the limit, protects the blocks that are in use, and runs the plans.
 //!
 //! - `settings`: the pod's cache size, which its identities and spaces share
+//! - `settled`: when the last plan still holds
 //! - `lease`: protection from eviction
 //! - `room`: how much of the disk the contents may take
 //! - `directory_only`: the sets that do not fit
@@ -37,6 +38,7 @@ pub(crate) mod repairs;
 mod room;
 mod salvage;
 mod settings;
+mod settled;
 mod source;
 pub(crate) mod supply;
 mod transit;
@@ -71,9 +73,9 @@ use lease::{Hold, Leases};
 use rhizome_api::ApiError;
 use rhizome_block::Cid;
 use rhizome_home::blocking::{block_in_place, lock};
-use rhizome_home::disk_space::folder_bytes;
 use rhizome_identity::{DeviceId, DeviceKind};
-use rhizome_replica::{CachePolicy, Command, Replica};
+use rhizome_replica::{Command, Replica};
+use settled::{Inputs, Settled};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::{Duration, Instant};
@@ -83,7 +85,7 @@ use tokio::time::sleep;
 /// The least time between two checks. The first leaves folders time to lease their downloads.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A check reads every manifest, so the next one waits this many times as long as it took.
+/// A check may read every manifest, so the next one waits this many times as long as it took.
 const PAUSE_FACTOR: u32 = 20;
 
 /// A transfer trims the cache itself after storing an eighth of the limit, and at least this much.
@@ -96,6 +98,7 @@ pub struct FileCache {
     usage: Mutex<Usage>,
     /// The limit of the last trim. Locked during a trim.
     limit: tokio::sync::Mutex<Option<u64>>,
+    settled: Mutex<Option<Settled>>,
     untrimmed_bytes: AtomicU64,
     losses: watch::Sender<u64>,
     repairs: repairs::RepairRequests,
@@ -250,12 +253,15 @@ fn is_home_server(replica: &Replica) -> bool {
 async fn trim_to(identity: &Identity, limit: Option<u64>) -> Result<Usage, ApiError> {
     let (cache, handle) = (&identity.file_cache, &identity.handle);
     cache.untrimmed_bytes.store(0, Ordering::Relaxed);
+    let inputs = Inputs::of(identity, limit).await?;
+    if lock(&cache.settled).as_ref().is_some_and(|last| last.holds_for(&inputs)) {
+        return Ok(cache.usage());
+    }
     let view = handle.look(|replica, _| replica.cache_view()).await?;
-    let plan = block_in_place(|| {
-        let room_bytes = cache.source.get().map(|_| Room::of(identity).bytes());
-        view.plan(handle.index(), &CachePolicy { room_bytes, ..cache.leases.policy(limit) })
-    });
+    let plan = block_in_place(|| view.plan(handle.index(), inputs.policy()));
     let plan = plan.map_err(|error| api_error::replica(&error))?;
+    metrics::counter!("rhizome_file_cache_plans_total").increment(1);
+    *lock(&cache.settled) = plan.change.is_none().then(|| Settled::new(inputs, plan.lacking_bytes));
     if let Some(mut change) = plan.change {
         change.spare(&cache.leases.policy(limit));
         let _reserve = handle.store().borrow_reserve();
@@ -304,7 +310,7 @@ async fn check(node: &Node, identity: &Identity) -> Result<(), ApiError> {
     cache.gauge.set_keeps_all(keeps_all(node).await?);
     let room = block_in_place(|| Room::of(identity));
     let is_large = |limit: u64| {
-        room.bytes() < 0 || block_in_place(|| folder_bytes(&identity.home.store_dir())) > limit / 8
+        room.bytes() < 0 || block_in_place(|| identity.recent_segment_bytes()) > limit / 8
     };
     let is_busy = move |replica: &Replica| {
         let incoming = replica.incoming_file_bytes();

@@ -25,6 +25,9 @@
 //! - `membership`: changing who belongs and who orders, with or without the recovery kit
 //! - `admins`: absent admins, and promoting a device
 //! - `pins`: which sets of blocks are kept where
+//! - `set_totals`: counts of those sets, adjusted by each batch
+//! - `scrub`: the paced check of the packs
+//! - `store_size`: the size of the segments and packs
 //! - `scan_cache`: cached results of scans over those sets
 
 pub mod actor;
@@ -49,7 +52,10 @@ mod replay;
 pub mod resilient_index;
 pub mod salvage;
 pub(crate) mod scan_cache;
+mod scrub;
+pub mod set_totals;
 pub mod shared_index;
+pub(crate) mod store_size;
 mod unattended;
 pub mod usage;
 mod write_queue;

@@ -28,4 +28,6 @@ pub mod subscription;
 mod tests;
 mod view;
 
+pub(crate) use barrier::Barrier;
+
 use rhizome_home::blocking::lock;

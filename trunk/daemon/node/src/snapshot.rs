@@ -184,12 +184,9 @@ pub fn unreadable(error: &CheckpointError) -> ApiError {
 type Kept = (Cid, Manifest, Result<Checkpoint, CheckpointError>, Vec<String>);
 
 async fn manifests(identity: &Identity) -> Result<Vec<Kept>, ApiError> {
-    let snapshots = identity.handle.listeners.barrier.scans.get("checkpoints", || {
-        let mut sets = block_in_place(|| sets(identity))?;
-        sets.retain(|_, (manifest, _)| manifest.purpose == PinPurpose::Snapshot);
-        Ok(sets)
-    })?;
-    let mut snapshots = KnownSets::clone(&snapshots);
+    let sets = block_in_place(|| identity.checkpoint_sets())?.into_iter();
+    let mut snapshots =
+        BTreeMap::from_iter(sets.map(|(cid, it)| (cid, (it.manifest.clone(), it.holders.clone()))));
     let look = identity.handle.look(move |replica, access| {
         snapshots.retain(|_, (manifest, _)| !replica.is_fenced(&manifest.seen));
         let described = snapshots.into_iter().map(|(cid, (manifest, holders))| {
@@ -217,9 +214,11 @@ async fn describe(
     (cid, manifest, checkpoint, pinned_by): &Kept,
     earlier: &[Kept],
 ) -> Result<Snapshot, ApiError> {
-    let key = ("checkpoint sizes", *cid, Vec::from_iter(earlier.iter().map(|it| it.0)));
+    let known = block_in_place(|| identity.checkpoint_sets())?;
+    let known = Vec::from_iter(known.iter().map(|(cid, set)| (*cid, set.is_held)));
+    let key = (*cid, Vec::from_iter(earlier.iter().map(|it| it.0)), known);
     let scan = || block_in_place(|| sizes(identity.handle.index(), cid, manifest, earlier));
-    let (bytes, new_bytes) = *identity.handle.listeners.barrier.scans.get(key, scan)?;
+    let (bytes, new_bytes) = *identity.handle.listeners.barrier.checkpoint_scans.get(key, scan)?;
     let at = checkpoint.as_ref().map_or(manifest.seen, |checkpoint| checkpoint.base.seen);
     let sealed = identity.handle.look(move |replica, _| replica.sealed_at(&at).is_some()).await;
     Ok(Snapshot {
@@ -382,7 +381,7 @@ async fn audit(
 
 /// How many of `blocks` a peer returns. It sends no response for a block that it lacks, so a short
 /// count is checked with a second request. Returns `None` if no packet arrives during that one.
-async fn count_held(
+pub(crate) async fn count_held(
     identity: &Identity,
     peer: ReadyPeer,
     blocks: Vec<Cid>,

@@ -255,6 +255,11 @@ impl Engine {
         self.views
     }
 
+    /// See [`Replica::set_compared_sets_min`].
+    pub const fn set_compared_sets_min(&mut self, count: usize) {
+        self.replica.set_compared_sets_min(count);
+    }
+
     /// Says whether it drops the history that peers have dropped, as a page does.
     pub const fn prune_with_peers(&mut self, prunes: bool) {
         self.replica.prune_with_peers(prunes);

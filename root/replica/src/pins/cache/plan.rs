@@ -13,7 +13,7 @@ use std::ops::ControlFlow;
 const SLACK_DIVISOR: u64 = 8;
 
 /// The driver's settings for one plan.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Eq, PartialEq)]
 pub struct CachePolicy {
     /// The size of the cache. `None` keeps everything.
     pub limit_bytes: Option<u64>,
@@ -54,6 +54,22 @@ pub struct CachePlan {
     pub listed_sets: u64,
     /// How many of those no device has acknowledged.
     pub lost_sets: u64,
+    /// The size of the blocks that the listed and incoming sets lack.
+    pub lacking_bytes: u64,
+}
+
+/// A summary of a [`CacheView`] that takes no work per set. While it and the rows of sets and
+/// blocks stay the same, so does the view.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct CacheStamp {
+    pub(super) is_on_demand: bool,
+    pub(super) may_cache: bool,
+    pub(super) is_supported: bool,
+    pub(super) live: BTreeSet<DeviceId>,
+    /// How many sets each connected cloud peer has reported.
+    pub(super) hosted_sets: Vec<usize>,
+    pub(super) releases: Vec<Cid>,
+    pub(super) incoming: Vec<Cid>,
 }
 
 /// A file set of which something is stored.
@@ -131,7 +147,13 @@ impl CacheView {
         change.complete = complete.map(|set| set.cid).collect();
         let unchanged = CacheChange { is_on_demand: self.is_on_demand, ..CacheChange::default() };
         let change = (change != unchanged).then_some(CacheChange { lacks_room, ..change });
-        Ok(CachePlan { change, used_bytes: survey.used_bytes, listed_sets, lost_sets })
+        Ok(CachePlan {
+            change,
+            used_bytes: survey.used_bytes,
+            listed_sets,
+            lost_sets,
+            lacking_bytes,
+        })
     }
 }
 

@@ -38,9 +38,15 @@ impl Session {
         let opened = registration.link.open(SESSION_STREAM).await;
         let (sender, messages) = opened.map_err(|error| lost(is_new, &error))?;
         let mut inbox = Inbox { registration, is_new, messages, blocks: None, addresses: None };
-        let hello =
-            inbox.find(|it| if let Message::Hello(hello) = it { Some(hello) } else { None });
-        Ok(Self { hello: hello.await?, inbox, outbox: Outbox { sender, is_new } })
+        let mut outbox = Outbox { sender, is_new };
+        let is_opening = |it: &Message| matches!(it, Message::Hello(_) | Message::Seals { .. });
+        loop {
+            match inbox.find(|it| Some(it).filter(is_opening)).await? {
+                Message::Hello(hello) => return Ok(Self { hello, inbox, outbox }),
+                // The host proposes to compare digests. This response makes it list its sets.
+                _ => outbox.send(&Message::Seals { seals: Vec::new() }).await?,
+            }
+        }
     }
 
     /// Reads a block from the host's disk, and checks its hash.

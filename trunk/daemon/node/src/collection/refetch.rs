@@ -4,7 +4,7 @@
 //! Neither can rescue it, so a pod requests its blocks and pins them under a new manifest.
 
 use crate::api_error;
-use crate::documents::totals::Totals;
+use crate::documents::totals::{DocumentCounts, Totals};
 use crate::identity::facts::Facts;
 use crate::identity::{Identity, pins};
 use crate::timing::Backoff;
@@ -97,7 +97,8 @@ fn unlisted(
 fn missing(identity: &Identity, facts: &Facts, of_files: bool) -> Result<Vec<BlobRef>, ApiError> {
     let (index, totals, mut blobs) =
         (identity.handle.index(), Totals::of(identity, facts)?, vec![]);
-    if totals.missing(index)? == 0 && totals.conflicted.is_empty() {
+    let conflicted = DocumentCounts::of(identity, facts)?.conflicted;
+    if totals.missing(index)? == 0 && conflicted.is_empty() {
         return Ok(blobs);
     }
     for app in facts.apps().into_iter().filter(|app| (app == FILES_APP) == of_files) {

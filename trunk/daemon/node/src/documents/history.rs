@@ -1,6 +1,6 @@
 //! The history methods of the public [`Identity`]. Each delegates to its handler.
 
-use crate::documents::totals::Totals;
+use crate::documents::totals::DocumentCounts;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use rhizome_api::ApiError;
@@ -60,7 +60,7 @@ impl Identity {
     /// The number of documents that [`Self::conflicts`] lists, for each app that has any.
     #[doc(hidden)]
     pub async fn conflict_counts(&self, facts: &Facts) -> Result<Vec<(String, u64)>, ApiError> {
-        let totals = block_in_place(|| Totals::of(self, facts))?;
+        let totals = block_in_place(|| DocumentCounts::of(self, facts))?;
         let mut counts = Vec::new();
         for app in facts.apps().into_iter().filter(|app| app != rhizome_request::KEYRING_APP) {
             let mut paths = totals.conflicted.get(&app).cloned().unwrap_or_default();

@@ -21,13 +21,20 @@ use std::sync::Arc;
 pub struct Totals {
     /// How many there are that people or apps wrote.
     pub documents: u64,
+    /// The first block of each attachment that they refer to, and the bytes of its contents.
+    attachments: Arc<BTreeMap<Cid, u64>>,
+    scans: Arc<ScanCache>,
+}
+
+/// The part of the [`Totals`] that takes no work per attachment.
+#[derive(Default)]
+pub struct DocumentCounts {
+    /// How many documents people or apps wrote.
+    pub documents: u64,
     /// How many records a checkpoint needs: also deleted and internal documents.
     pub(crate) records: u64,
     /// The documents with conflicts, by app.
     pub(crate) conflicted: BTreeMap<String, BTreeSet<DocPath>>,
-    /// The first block of each attachment that they refer to, and the bytes of its contents.
-    attachments: Arc<BTreeMap<Cid, u64>>,
-    scans: Arc<ScanCache>,
 }
 
 /// How many documents there are that people or apps wrote.
@@ -56,14 +63,15 @@ pub fn newest_ms(index: &dyn Index) -> Result<Option<u64>, ApiError> {
     Ok(newest)
 }
 
-impl Totals {
+impl DocumentCounts {
     /// Reads the counters of all apps.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index is unreadable.
     pub fn of(identity: &Identity, facts: &Facts) -> Result<Self, ApiError> {
         let (index, failed) = (identity.handle.index(), |error| api_error::documents(&error));
-        let attachments = facts.scans.get("referenced attachments", || {
-            referenced_attachments(index).map(BTreeMap::from_iter).map_err(failed)
-        })?;
-        let mut totals = Self { attachments, scans: Arc::clone(&facts.scans), ..Self::default() };
+        let mut totals = Self::default();
         for app in facts.apps() {
             let documents = Documents::new(&app);
             totals.documents += count_in(index, &app)?;
@@ -74,6 +82,18 @@ impl Totals {
             }
         }
         Ok(totals)
+    }
+}
+
+impl Totals {
+    /// Reads the counters of all apps, and every attachment reference.
+    pub fn of(identity: &Identity, facts: &Facts) -> Result<Self, ApiError> {
+        let (index, scans) = (identity.handle.index(), Arc::clone(&facts.barrier.scans));
+        let attachments = scans.get("referenced attachments", || {
+            let found = referenced_attachments(index).map(BTreeMap::from_iter);
+            found.map_err(|error| api_error::documents(&error))
+        })?;
+        Ok(Self { documents: DocumentCounts::of(identity, facts)?.documents, attachments, scans })
     }
 
     /// How many attachments the documents refer to.

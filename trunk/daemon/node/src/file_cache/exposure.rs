@@ -89,8 +89,7 @@ impl Inputs {
             it.kind != DeviceKind::Browser && !has_answered
         };
         let silent = Vec::from_iter(facts.others().filter(is_silent).map(|it| it.name.clone()));
-        let missing =
-            block_in_place(|| Totals::of(identity, facts)?.missing(identity.handle.index()))?;
+        let missing = block_in_place(|| identity.attachment_counts())?.missing;
         let expects_sets = missing == 0 || expects_sets(identity, facts).await?;
         let member = |it: &Member| (it.id, it.name.clone(), it.kind, it.trusted, it.live);
         Ok(Self {
@@ -137,6 +136,24 @@ impl<'a> Exposure<'a> {
         let key = (inputs.clone(), key);
         block_in_place(|| {
             scans(identity).get(key, || derive(&Self::read(identity, facts, inputs)?))
+        })
+    }
+
+    /// Whether every attachment is intact, and either held here or on another live pod or host.
+    /// It reads only totals.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Self::of`].
+    pub async fn has_every_file(identity: &Identity) -> Result<bool, ApiError> {
+        let facts = Facts::of(identity).await?;
+        let pods = || facts.others().filter(|it| it.kind != DeviceKind::Browser);
+        // The files of a set without any holder are missing, unless another set has them.
+        let is_covered = |by: &[DeviceId]| by.is_empty() || pods().any(|it| by.contains(&it.id));
+        block_in_place(|| {
+            Ok(Corruption::of(identity).is_empty()
+                && identity.attachment_counts()?.missing == 0
+                && identity.set_classes()?.keys().all(|it| it.is_held || is_covered(&it.holders)))
         })
     }
 
@@ -387,10 +404,10 @@ fn missing(
     identity: &Identity,
     facts: &Facts,
 ) -> Result<(BTreeSet<Cid>, BTreeMap<Cid, DeviceId>), ApiError> {
-    let (index, totals) = (identity.handle.index(), Totals::of(identity, facts)?);
-    if totals.missing(index)? == 0 {
+    if identity.attachment_counts()?.missing == 0 {
         return Ok(Default::default());
     }
+    let (index, totals) = (identity.handle.index(), Totals::of(identity, facts)?);
     let roots = || totals.each_attachment().map(|(root, _)| root);
     let kept = pins::kept_of(index, roots())?;
     let mut missing = roots().filter(|root| !kept.contains(root)).collect();

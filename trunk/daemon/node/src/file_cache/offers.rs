@@ -4,6 +4,7 @@
 
 use super::directory_only;
 use super::source::unstored;
+use crate::identity::set_totals::{SetClass, SetKind};
 use crate::peers::connections::PeerState;
 use crate::{Identity, api_error};
 use rhizome_api::ApiError;
@@ -67,7 +68,12 @@ pub(super) async fn update(identity: &Identity) -> Result<(), ApiError> {
     if peers.is_empty() {
         return Ok(());
     }
-    block_in_place(|| enqueue(identity, &peers))?;
+    let devices = Vec::from_iter(peers.keys().copied());
+    let listed = identity.handle.look(move |replica, _| {
+        devices.into_iter().filter_map(|it| Some((it, replica.sets_listed_by(&it)?))).collect()
+    });
+    let listed: BTreeMap<_, _> = listed.await?;
+    block_in_place(|| enqueue(identity, &peers, &listed))?;
     for peer in peers.into_keys() {
         close(identity, peer, |_, _| false, false).await?;
     }
@@ -98,19 +104,34 @@ pub(super) fn note_declined(identity: &Identity, peer: DeviceId, sets: &[Cid]) {
     queue.considered.extend(sets);
 }
 
-fn enqueue(identity: &Identity, peers: &BTreeMap<DeviceId, u64>) -> Result<(), ApiError> {
+/// `listed` has the sorted sets that peers declined in their handshakes.
+fn enqueue(
+    identity: &Identity,
+    peers: &BTreeMap<DeviceId, u64>,
+    listed: &BTreeMap<DeviceId, Arc<[Cid]>>,
+) -> Result<(), ApiError> {
     let offers = &identity.file_cache.offers.0;
+    let is_unreachable = |sets: &SetClass| {
+        let is_known = !sets.holders.is_empty() || sets.kind == SetKind::DirectoryOnly;
+        sets.is_listed() && is_known && !sets.holders.iter().any(|it| is_ready(identity, it))
+    };
+    if !identity.set_classes()?.keys().any(is_unreachable) {
+        return Ok(());
+    }
     // A folder makes a new set of the files whose set has lost its last holder.
     for (cid, set) in unreachable_sets(identity, false)? {
+        let lists =
+            |peer: &DeviceId| listed.get(peer).is_some_and(|it| it.binary_search(&cid).is_ok());
         let is_done = |peer: &DeviceId| {
-            lock(offers).get(peer).is_some_and(|queue| queue.considered.contains(&cid))
+            lists(peer)
+                || lock(offers).get(peer).is_some_and(|queue| queue.considered.contains(&cid))
         };
         if peers.keys().all(is_done) {
             continue;
         }
         let local = local_set(identity, cid, set, &BTreeSet::new())?.map(Arc::new);
         let mut queues = lock(offers);
-        for (&peer, &connection) in peers {
+        for (&peer, &connection) in peers.iter().filter(|(peer, _)| !lists(peer)) {
             let queue = queues.entry(peer).or_insert(Queue { connection, ..Queue::default() });
             if queue.considered.insert(cid) {
                 queue.waiting.extend(local.clone());

@@ -3,6 +3,7 @@
 
 use super::repairs::Corruption;
 use crate::identity::facts::Facts;
+use crate::identity::set_totals::SetClass;
 use crate::{Identity, api_error};
 use rhizome_api::{ApiError, DeviceKind};
 use rhizome_block::Cid;
@@ -99,6 +100,10 @@ impl Placement {
         let pods = facts.others().filter(|it| it.kind != DeviceKind::Browser);
         let devices = pods.map(|it| it.id).collect();
         let mut all = Self { devices, blocks: BTreeMap::new(), in_browsers: BTreeSet::new() };
+        let has_listed = identity.set_classes()?.keys().any(SetClass::is_listed);
+        if !has_listed && !covers_held && !corruption.has_own() {
+            return Ok(all);
+        }
         let is_browser = |id: &DeviceId| {
             facts.members.get(id).is_some_and(|it| it.live && it.kind == DeviceKind::Browser)
         };

@@ -92,6 +92,10 @@ impl Corruption {
         blocks.iter().any(|cid| self.own.contains(cid))
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.peers.is_empty() && self.own.is_empty()
+    }
+
     /// Whether any block is corrupt here.
     pub(super) fn has_own(&self) -> bool {
         !self.own.is_empty()

@@ -6,7 +6,8 @@
 use crate::device_kind;
 use crate::identity::Identity;
 use crate::identity::pins;
-use crate::identity::scan_cache::ScanCache;
+use crate::identity::set_totals::SetState;
+use crate::listeners::Barrier;
 use crate::peers::last_seen::{Instead, Missed};
 use rhizome_api::device::{Device, DeviceKind, HeardOf, Role};
 use rhizome_api::net::NetPath;
@@ -113,7 +114,8 @@ pub struct Facts {
     relayed_voters: BTreeSet<DeviceId>,
     missed: BTreeMap<DeviceId, Missed>,
     logs: BTreeMap<LogId, usize>,
-    pub(crate) scans: Arc<ScanCache>,
+    is_space: bool,
+    pub(crate) barrier: Arc<Barrier>,
 }
 
 /// What was known after a batch, for all who wake at once and want to know: listeners do.
@@ -163,11 +165,10 @@ impl Facts {
         facts.missed = identity.missed().clone();
         facts.corrupt = crate::file_cache::repairs::corrupt_peers(identity);
         let cloud = facts.others().filter(|one| one.kind == DeviceKind::CloudPeer);
-        let cloud = cloud.filter(|one| facts.keeps_copy(one)).map(|one| one.id).collect();
-        let (index, applied) = (identity.handle.index(), facts.status.applied.i);
-        facts.scans = Arc::clone(&identity.handle.listeners.barrier.scans);
-        let kept = &identity.handle.listeners.barrier.kept_places;
-        facts.pinned = kept.frontier(index, cloud, (applied, &facts.fences))?;
+        let cloud = BTreeSet::from_iter(cloud.filter(|it| facts.keeps_copy(it)).map(|it| it.id));
+        facts.barrier = Arc::clone(&identity.handle.listeners.barrier);
+        let applied = facts.status.applied.i;
+        facts.pinned = pins::pinned_frontier(identity, &cloud, (applied, &facts.fences))?;
         Ok(facts)
     }
 
@@ -189,51 +190,50 @@ impl Facts {
 
     /// Counts which attachments other devices lack. Most questions are not about that.
     pub fn count_attachments(&mut self, index: &dyn Index) -> Result<(), ApiError> {
-        let members = self.members.values().map(|it| (it.id, it.live, self.keeps_copy(it)));
-        let key = ("attachment copies", Vec::from_iter(members));
-        let counts = Arc::clone(&self.scans).get(key, || {
-            self.scan_attachments(index)?;
-            Ok((
-                self.attachments_only_here,
-                self.attachments_lacking.clone(),
-                self.scan_listed(index)?,
-            ))
-        })?;
-        (self.attachments_only_here, self.attachments_lacking, self.listed_lacking) =
-            Arc::unwrap_or_clone(counts);
-        Ok(())
-    }
-
-    fn scan_listed(&self, index: &dyn Index) -> Result<BTreeMap<DeviceId, u64>, ApiError> {
-        let mut lacking: BTreeMap<DeviceId, u64> = BTreeMap::new();
-        let scanned = rhizome_replica::listed_file_sets(index, &mut |_, _, holders| {
-            // A set without a holder is released, or reported as missing.
-            let lacks = |device: &&DeviceId| !holders.is_empty() && !holders.contains(device);
-            for device in self.members.keys().filter(lacks) {
-                *lacking.entry(*device).or_default() += 1;
-            }
-        });
-        scanned.map(|()| lacking).map_err(|error| crate::api_error::replica(&error))
-    }
-
-    fn scan_attachments(&mut self, index: &dyn Index) -> Result<(), ApiError> {
+        let classes = self.barrier.totals.classes(&self.barrier.readers, index)?;
         let is_live = |device: &DeviceId| self.members.get(device).is_some_and(|one| one.live);
-        let released = rhizome_replica::released_sets(&rhizome_log::Overlay::new(index), is_live);
-        let released = released.map_err(|error| crate::api_error::replica(&error))?;
-        let here = &pins::attachments(index)? - &released;
-        let here = &here - &pins::Orphans::among(index, &here, self).superseded;
-        let mut elsewhere = BTreeSet::new();
-        let others: Vec<DeviceId> = self.others().map(|one| one.id).collect();
-        for device in others.into_iter().filter(|_| !here.is_empty()) {
-            let held = pins::acknowledged(index, &device)?;
-            let lacking = here.difference(&held).count() as u64;
-            self.attachments_lacking.insert(device, lacking);
-            if self.keeps_copy(&self.members[&device]) {
-                elsewhere.extend(held);
+        let (mut here, mut listed) = (BTreeMap::<_, u64>::new(), BTreeMap::<_, u64>::new());
+        for (class, count) in &classes {
+            if class.is_held && !class.released_by.iter().any(is_live) {
+                *here.entry(class.holders.clone()).or_default() += count;
+            }
+            // A set without a holder is released, or reported as missing.
+            if class.is_listed() && !class.holders.is_empty() {
+                for device in self.members.keys().filter(|it| !class.holders.contains(it)) {
+                    *listed.entry(*device).or_default() += count;
+                }
             }
         }
-        self.attachments_only_here = here.difference(&elsewhere).count() as u64;
+        // Only a space refuses the sets of former members, which are therefore signed again.
+        if self.is_space && classes.keys().any(|class| class.is_held && !is_live(&class.author)) {
+            for set in self.superseded_sets(index)?.iter() {
+                here.entry(set.holders.clone())
+                    .and_modify(|count| *count = count.saturating_sub(1));
+            }
+        }
+        let count = |is_counted: &dyn Fn(&[DeviceId]) -> bool| -> u64 {
+            here.iter().filter(|(holders, _)| is_counted(holders)).map(|(_, count)| count).sum()
+        };
+        let lacking = self.others().map(|it| (it.id, count(&|holders| !holders.contains(&it.id))));
+        let has_copy =
+            |by: &[DeviceId]| self.others().any(|it| by.contains(&it.id) && self.keeps_copy(it));
+        (self.attachments_only_here, self.attachments_lacking, self.listed_lacking) =
+            (count(&|holders| !has_copy(holders)), lacking.collect(), listed);
         Ok(())
+    }
+
+    /// The held sets of former members whose blocks a current device has signed again.
+    fn superseded_sets(&self, index: &dyn Index) -> Result<Arc<Vec<Arc<SetState>>>, ApiError> {
+        let live = BTreeSet::from_iter(self.members.values().filter(|it| it.live).map(|it| it.id));
+        self.barrier.scans.get(("superseded sets", live.clone()), || {
+            let overlay = rhizome_log::Overlay::new(index);
+            let released = rhizome_replica::released_sets(&overlay, |it| live.contains(it));
+            let released = released.map_err(|error| crate::api_error::replica(&error))?;
+            let here = &pins::attachments(index)? - &released;
+            let sets = SetState::read(index, &pins::Orphans::among(index, &here, self).superseded);
+            let sets = sets.map_err(|error| crate::api_error::index(&error))?;
+            Ok(sets.into_iter().flatten().collect())
+        })
     }
 
     /// How many attachments that are here a device did not acknowledge.
@@ -311,7 +311,8 @@ impl Facts {
             relayed,
             missed: BTreeMap::new(),
             logs,
-            scans: Arc::default(),
+            is_space: state.is_space(),
+            barrier: Arc::default(),
         }
     }
 

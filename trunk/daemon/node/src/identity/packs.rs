@@ -72,18 +72,21 @@ pub async fn reclaim(identity: &Identity, which: Reclaim) -> Result<u64, ApiErro
     })
 }
 
-/// Verifies the packs with live blocks, and returns the blocks that they lack. `progress` receives
-/// the number and size of each pack's intact blocks.
+/// Verifies the `selected` packs that have live blocks, and returns the blocks that they lack.
+/// `started` receives each pack's number, and `progress` the number and size of its intact blocks.
 pub(super) fn lost(
     identity: &Identity,
+    selected: &dyn Fn(u32) -> bool,
+    started: &mut dyn FnMut(u32),
     progress: &mut dyn FnMut(u64, u64),
 ) -> Result<Vec<Lost>, ApiError> {
     let intact = &mut |pack| {
+        started(pack);
         let blocks = identity.handle.store.packs().verify(pack)?;
         progress(blocks.len() as u64, blocks.iter().map(|(_, at)| u64::from(at.bytes)).sum());
         Ok::<_, io::Error>(blocks.into_iter().map(|(cid, _)| cid).collect())
     };
-    let lost = lost_in_packs(identity.handle.index(), intact);
+    let lost = lost_in_packs(identity.handle.index(), selected, intact);
     lost.map_err(|error| api_error::replica(&error))?.map_err(|error| unreadable(&error))
 }
 

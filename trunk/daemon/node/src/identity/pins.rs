@@ -1,17 +1,18 @@
 //! Which sets of blocks are kept where, read from the index without asking the actor.
 
 use crate::api_error;
+use crate::identity::Identity;
 use crate::identity::facts::Facts;
+use crate::identity::set_totals::{AttachmentCounts, SetClasses, SetState};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, Codec};
 use rhizome_identity::DeviceId;
-use rhizome_log::{ChainPosition, Index, WriteBatch, scan_prefix};
+use rhizome_log::{ChainPosition, Index, scan_prefix};
 use rhizome_replica::{
     Fences, Manifest, PinPurpose, ReplicaError, block_bytes, event_bytes, past_control, space,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 /// Most manifests whose contents are remembered; beyond, they are read again.
@@ -21,8 +22,6 @@ const KNOWN_MAX: usize = 65_536;
 #[derive(Clone, Copy)]
 struct About {
     purpose: PinPurpose,
-    seen: ChainPosition,
-    prev: Option<Cid>,
     author: DeviceId,
     /// A hash of the block list.
     contents: Cid,
@@ -39,8 +38,6 @@ fn about(cid: &Cid, bytes: impl FnOnce() -> Option<Vec<u8>>) -> Option<About> {
     }
     let about = Manifest::of_row(&bytes()?).map(|manifest| About {
         purpose: manifest.purpose,
-        seen: manifest.seen,
-        prev: manifest.prev,
         author: manifest.author,
         contents: Cid::of(
             Codec::Raw,
@@ -61,86 +58,66 @@ fn look(index: &dyn Index, cid: &Cid) -> Option<About> {
     about(cid, || row(space::PIN).or_else(|| row(space::LISTED)))
 }
 
-/// Where the checkpoints stand that hosts hold, as it was last read. Every answer about durability
-/// asks, and to read it takes a row for each attachment, too.
-#[derive(Default)]
-pub struct KeptPlaces {
-    /// Counts the changes of rows that it is read from.
-    revision: AtomicU64,
-    known: Mutex<Option<(Asked, Arc<[ChainPosition]>)>>,
-}
-
-/// At which revision it was read, and for which holders.
-type Asked = (u64, BTreeSet<DeviceId>);
-
-impl KeptPlaces {
-    /// Whether a batch changes what it is read from.
-    pub fn is_changed_by(batch: &WriteBatch) -> bool {
-        let is_of_sets = |key: &[u8]| matches!(key, [space::KEPT | space::PIN | space::LISTED, ..]);
-        batch.changes.iter().any(|(key, _)| is_of_sets(key))
-    }
-
-    /// Tells that those rows have changed.
-    pub fn outdate(&self) {
-        self.revision.fetch_add(1, Ordering::SeqCst);
-    }
-
-    /// The newest place in the order, up to `applied`, before which every event is in a checkpoint
-    /// that one of `holders` acknowledged holding. Control records behind it change no document, so
-    /// a device that joins later makes nothing less safe.
-    pub fn frontier(
-        &self,
-        index: &dyn Index,
-        holders: BTreeSet<DeviceId>,
-        (applied, fences): (u64, &Fences),
-    ) -> Result<Option<ChainPosition>, ApiError> {
-        let places = self.of(index, holders)?;
-        let counting = places.iter().filter(|seen| seen.i <= applied && !fences.make_void(seen));
-        let Some(newest) = counting.max_by_key(|seen| seen.i) else { return Ok(None) };
-        let reached = past_control(index, *newest, applied);
-        reached.map(Some).map_err(|error| ApiError::from_error(Problem::DAMAGED, &error))
-    }
-
-    fn of(
-        &self,
-        index: &dyn Index,
-        holders: BTreeSet<DeviceId>,
-    ) -> Result<Arc<[ChainPosition]>, ApiError> {
-        let asked = (self.revision.load(Ordering::SeqCst), holders);
-        let known = || self.known.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, places)) = known().as_ref().filter(|(before, _)| *before == asked) {
-            return Ok(Arc::clone(places));
-        }
-        let places = kept_places(index, &asked.1)?;
-        *known() = Some((asked, Arc::clone(&places)));
-        Ok(places)
-    }
-}
-
-/// Where the checkpoints stand that one of `holders` acknowledged holding as a whole.
-fn kept_places(
-    index: &dyn Index,
+/// The newest place in the order, up to `applied`, before which every event is in a checkpoint
+/// that one of `holders` acknowledged holding. Control records behind it change no document, so
+/// a device that joins later makes nothing less safe.
+pub(crate) fn pinned_frontier(
+    identity: &Identity,
     holders: &BTreeSet<DeviceId>,
-) -> Result<Arc<[ChainPosition]>, ApiError> {
-    let mut kept: BTreeMap<DeviceId, BTreeSet<Cid>> = BTreeMap::new();
-    let scanned = scan_prefix(index, &[space::KEPT], false, &mut |key, _| {
-        if let Some((device, cid)) = key[1..].split_first_chunk::<32>()
-            && holders.contains(&DeviceId(*device))
-            && let Ok(cid) = Cid::from_bytes(cid)
+    (applied, fences): (u64, &Fences),
+) -> Result<Option<ChainPosition>, ApiError> {
+    // A host stores no acknowledgements.
+    if holders.is_empty() || identity.hosted {
+        return Ok(None);
+    }
+    let (index, mut newest) = (identity.handle.index(), None::<ChainPosition>);
+    for (_, checkpoint) in identity.checkpoint_sets()? {
+        let Manifest { seen, prev, .. } = checkpoint.manifest;
+        let is_whole = |holder: &DeviceId| {
+            let key = |prev: Cid| [&[space::KEPT], &holder.0[..], &prev.to_bytes()].concat();
+            holders.contains(holder)
+                && prev.is_none_or(|prev| index.get(&key(prev)).is_ok_and(|row| row.is_some()))
+        };
+        let counts = seen.i <= applied && !fences.make_void(&seen);
+        if counts
+            && newest.is_none_or(|it| it.i <= seen.i)
+            && checkpoint.holders.iter().any(is_whole)
         {
-            kept.entry(DeviceId(*device)).or_default().insert(cid);
+            newest = Some(seen);
         }
-        ControlFlow::Continue(())
-    });
-    scanned.map_err(|error| api_error::index(&error))?;
-    let whole = kept.values().flat_map(|kept| {
-        kept.iter().filter_map(|cid| {
-            let about = look(index, cid)?;
-            let is_whole = about.prev.is_none_or(|prev| kept.contains(&prev));
-            (about.purpose == PinPurpose::Snapshot && is_whole).then_some(about.seen)
-        })
-    });
-    Ok(whole.collect())
+    }
+    let reached = newest.map(|newest| past_control(index, newest, applied)).transpose();
+    reached.map_err(|error| ApiError::from_error(Problem::DAMAGED, &error))
+}
+
+impl Identity {
+    /// How many attachments the documents refer to, and how many of them are missing. It blocks.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index is unreadable.
+    #[doc(hidden)]
+    pub fn attachment_counts(&self) -> Result<AttachmentCounts, ApiError> {
+        let barrier = &self.handle.listeners.barrier;
+        barrier.totals.attachments(&barrier.readers, self.handle.index())
+    }
+
+    /// The size of the segments and packs. That of a large store may be minutes old. It blocks.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn recent_segment_bytes(&self) -> u64 {
+        self.handle.listeners.barrier.store_size.bytes(&self.home)
+    }
+
+    pub(crate) fn set_classes(&self) -> Result<SetClasses, ApiError> {
+        let barrier = &self.handle.listeners.barrier;
+        barrier.totals.classes(&barrier.readers, self.handle.index())
+    }
+
+    pub(crate) fn checkpoint_sets(&self) -> Result<Vec<(Cid, Arc<SetState>)>, ApiError> {
+        let barrier = &self.handle.listeners.barrier;
+        barrier.totals.checkpoints(&barrier.readers, self.handle.index())
+    }
 }
 
 /// How many bytes of what is here a device acknowledged holding: the logs it has all of, or signed

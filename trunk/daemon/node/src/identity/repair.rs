@@ -8,7 +8,7 @@
 use crate::file_cache::{repair_blocks, repairs};
 use crate::identity::Identity;
 use crate::identity::facts::{Facts, Member};
-use crate::identity::packs;
+use crate::identity::{packs, scrub};
 use rhizome_api::log::{Damage, RepairEvent, VerifyAnswer};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, Codec, peek_kind};
@@ -61,7 +61,7 @@ const WHOLE_PAUSE: Duration = Duration::from_secs(1);
 /// Noted as the time of a check that left damage: the next one is due, and a pod that starts knows.
 pub const NEVER_WHOLE_MS: u64 = 0;
 
-/// How often everything is checked that nobody reads.
+/// How often the journal is checked.
 const SCRUB_EVERY_MS: u64 = 7 * 24 * 60 * 60 * 1000;
 
 /// Whoever checks what nobody reads waits for its turn.
@@ -154,24 +154,51 @@ pub async fn check(identity: &Arc<Identity>) -> Result<VerifyAnswer, ApiError> {
     Ok(reading.answer)
 }
 
-/// Checks everything now and then while a device is connected, which may have good copies: what
+/// Checks the journal and some packs while a device is connected, which may have good copies: what
 /// goes bad on a disk that nobody reads is found before the other copies are gone.
 pub fn scrub(identity: &Arc<Identity>) {
-    if !is_due(identity) {
+    if !is_journal_due(identity) && !scrub::is_due(identity, clock::now_ms()) {
         return;
     }
     let (tasks, identity) = (identity.tasks(), Arc::downgrade(identity));
     tasks.spawn(async move {
         // One at a time: many may be due when a host starts, and are over or gone meanwhile.
         let _turn = SCRUBS.acquire().await;
-        if let Some(identity) = identity.upgrade().filter(is_due) {
+        let found = match scrub::finds_damage(&identity, clock::now_ms()).await {
+            Ok(found) => found,
+            Err(error) => {
+                tracing::warn!(%error, "cannot check the packs");
+                false
+            }
+        };
+        let Some(identity) = identity.upgrade().filter(|it| !it.is_closed()) else { return };
+        if found || is_journal_due(&identity) && journal_has_damage(&identity) {
             heal_now(&identity, LINK_PAUSE).await;
         }
     });
 }
 
+/// Reads the journal, unless another check is running, and notes the time if it is intact.
+#[tracing::instrument(level = "error", name = "repair", parent = &identity.handle.span, skip_all)]
+fn journal_has_damage(identity: &Identity) -> bool {
+    let Ok(_checking) = identity.checked.try_lock() else { return false };
+    match read_segments(identity, None, &|_| false) {
+        Ok(it)
+            if it.gaps.is_empty()
+                && it.lost.is_empty()
+                && it.wrong.is_empty()
+                && !identity.is_damaged() =>
+        {
+            tracing::info!(blocks = it.answer.blocks, "segments are intact");
+            note_check(identity, clock::now_ms());
+            false
+        }
+        _ => true,
+    }
+}
+
 /// Whether the last check was long ago, or by a clock far ahead. What was never checked is new.
-fn is_due(identity: &Arc<Identity>) -> bool {
+fn is_journal_due(identity: &Identity) -> bool {
     let now_ms = clock::now_ms();
     match identity.home.meta().map_or(Some(now_ms), |meta| meta.checked_ms) {
         Some(at) => now_ms.abs_diff(at) >= SCRUB_EVERY_MS,
@@ -434,7 +461,7 @@ fn tell(events: Option<&Events>, event: RepairEvent) {
 
 /// Reads everything, and finds what is not whole.
 pub async fn read(identity: &Identity, events: Option<&Events>) -> Result<Reading, ApiError> {
-    let mut reading = read_segments(identity, events)?;
+    let mut reading = read_segments(identity, events, &|_| true)?;
     let is_vouched_for =
         |gap: &Gap| reading.lost.iter().filter_map(Lost::spot).any(|spot| gap.held(spot));
     let gaps = reading.gaps.iter().map(|(gap, _)| *gap);
@@ -503,8 +530,12 @@ pub async fn refuse_hidden_documents(identity: &Identity) -> Result<(), ApiError
     Err(ApiError::new(Problem::DAMAGED, message).hint(hint))
 }
 
-/// Reads the index, then every segment and pack.
-fn read_segments(identity: &Identity, events: Option<&Events>) -> Result<Reading, ApiError> {
+/// Reads the index, then every segment and the `selected` packs.
+fn read_segments(
+    identity: &Identity,
+    events: Option<&Events>,
+    selected: &dyn Fn(u32) -> bool,
+) -> Result<Reading, ApiError> {
     let since = Instant::now();
     let index = identity.handle.index();
     let total = folder_bytes(&identity.home.store_dir().join("segments"));
@@ -535,7 +566,7 @@ fn read_segments(identity: &Identity, events: Option<&Events>) -> Result<Reading
         let mut lost = inventory.lost(index).map_err(unread)?;
         (answer.blocks, answer.bytes) = (report.sections, report.bytes);
         answer.segments = segments.len() as u64;
-        lost.extend(packs::lost(identity, &mut |blocks, bytes| {
+        lost.extend(packs::lost(identity, selected, &mut |_| {}, &mut |blocks, bytes| {
             (answer.blocks, answer.bytes) = (answer.blocks + blocks, answer.bytes + bytes);
             tell(events, RepairEvent::Reading { bytes: answer.bytes, total });
         })?);

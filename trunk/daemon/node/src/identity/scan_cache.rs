@@ -33,6 +33,12 @@ impl ScanCache {
         })
     }
 
+    /// Whether a batch deletes a block, or changes the block list of a large checkpoint.
+    pub(crate) fn may_resize_checkpoints(batch: &WriteBatch) -> bool {
+        let mut changes = batch.changes.iter().map(|(key, value)| (&key[..], value));
+        changes.any(|change| matches!(change, ([BLOCK, ..], None) | ([MANIFEST_NODE, ..], _)))
+    }
+
     /// Drops all results. Call it after those rows have changed.
     pub(crate) fn invalidate(&self) {
         let mut state = self.lock();

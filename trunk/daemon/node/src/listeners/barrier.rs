@@ -6,8 +6,9 @@
 
 use super::lock;
 use crate::file_cache::FileScans;
-use crate::identity::pins::KeptPlaces;
 use crate::identity::scan_cache::ScanCache;
+use crate::identity::set_totals::SetTotals;
+use crate::identity::store_size::StoreSize;
 use rhizome_doc::{
     AnswerError, COMMITTED_SPACE, COUNTER_SPACE, DocumentError, Documents, FOOTPRINT_MIN, Query,
     VIEW_SPACE,
@@ -24,11 +25,14 @@ const TRIES_MAX: usize = 8;
 /// Shared by an actor and its listeners.
 #[derive(Default)]
 pub(crate) struct Barrier {
-    readers: Readers,
+    pub(crate) readers: Readers,
     writes: Mutex<Writes>,
     published: Condvar,
     /// It is here because every batch comes by.
-    pub(crate) kept_places: KeptPlaces,
+    pub(crate) totals: SetTotals,
+    /// The sizes of checkpoints, which new blocks of other sets do not change.
+    pub(crate) checkpoint_scans: ScanCache,
+    pub(crate) store_size: StoreSize,
     pub(crate) scans: Arc<ScanCache>,
     pub(crate) file_scans: FileScans,
 }
@@ -81,7 +85,13 @@ impl Barrier {
     /// Tells that the index was built anew, before anybody reads of it.
     pub(super) fn renewed(&self) {
         self.readers.renewed();
-        self.kept_places.outdate();
+        self.invalidate();
+    }
+
+    /// Drops everything that was derived from the index.
+    pub(super) fn invalidate(&self) {
+        self.totals.invalidate();
+        self.checkpoint_scans.invalidate();
         self.scans.invalidate();
         self.file_scans.invalidate();
     }
@@ -144,12 +154,12 @@ impl Index for Publishing {
 
     fn write(&self, batch: WriteBatch) -> Result<(), IndexError> {
         lock(&self.barrier.writes).begun += 1;
-        let changes_sets = KeptPlaces::is_changed_by(&batch);
+        let changes_checkpoints = ScanCache::may_resize_checkpoints(&batch);
         let changes_scans = ScanCache::is_changed_by(&batch);
         let changes_files = changes_scans || FileScans::is_changed_by(&batch);
-        let written = self.barrier.readers.write(&*self.index, batch);
-        if changes_sets {
-            self.barrier.kept_places.outdate();
+        let written = self.barrier.totals.write(&self.barrier.readers, &*self.index, batch);
+        if changes_checkpoints {
+            self.barrier.checkpoint_scans.invalidate();
         }
         if changes_scans {
             self.barrier.scans.invalidate();

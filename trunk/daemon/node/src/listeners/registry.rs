@@ -112,9 +112,7 @@ impl Publisher {
 
     /// Tells that `index` was filled anew, and that anything may be different.
     pub fn reset(&mut self, index: &dyn Index) {
-        self.registry.barrier.kept_places.outdate();
-        self.registry.barrier.scans.invalidate();
-        self.registry.barrier.file_scans.invalidate();
+        self.registry.barrier.invalidate();
         self.registry.invalidate_all();
         let taken: Vec<Echo> = std::mem::take(&mut self.echoes).into_values().collect();
         self.registry.rebase_echoes(index, &taken);

@@ -415,7 +415,7 @@ pub async fn takes(
 const fn may_cost_much(message: &Message, bytes: usize) -> bool {
     use Message::{Damaged, Hello, Introduce, Refused, Want};
     bytes > 64 << 10
-        || matches!(message, Message::WantReleases { .. })
+        || matches!(message, Message::WantReleases { .. } | Message::Sets(_))
         || matches!(message, Hello(_) | Introduce | Want { .. } | Refused { .. } | Damaged { .. })
 }
 

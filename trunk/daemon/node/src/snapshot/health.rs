@@ -1,7 +1,7 @@
 //! Warnings about checkpoints: approaching limits, and a failed automatic checkpoint.
 
 use crate::api_error;
-use crate::documents::totals::Totals;
+use crate::documents::totals::DocumentCounts;
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
 use rhizome_api::ApiError;
@@ -105,7 +105,7 @@ async fn flat_limit(
     facts: &Facts,
     older: &[DeviceId],
 ) -> Result<Option<Finding>, ApiError> {
-    let records = block_in_place(|| Totals::of(identity, facts))?.records;
+    let records = block_in_place(|| DocumentCounts::of(identity, facts))?.records;
     let mut blocks = 0;
     if records >= RECORDS_FEW
         && let Some((_, manifest, Ok(checkpoint), _)) = super::manifests(identity).await?.pop()

@@ -30,7 +30,7 @@ use rhizome_log::ChainPosition;
 use rhizome_node::Caller;
 use rhizome_node::Node;
 use rhizome_node::documents::quarantine::review;
-use rhizome_node::documents::totals::Totals;
+use rhizome_node::documents::totals::DocumentCounts;
 use rhizome_node::file_cache::{count_missing, count_missing_current};
 use rhizome_node::hosted::{FREE_BYTES_TAKEN_IN, hosted, is_damaged};
 use rhizome_node::identity::Identity;
@@ -214,19 +214,17 @@ fn storage(
     facts: &Facts,
     free_bytes: Option<u64>,
 ) -> Result<Storage, ApiError> {
-    let store = identity.home.store_dir();
     let events: u64 = facts.status.logs.iter().map(|log| log.held).sum();
-    let index = identity.handle.index();
     block_in_place(|| {
-        let totals = Totals::of(identity, facts)?;
-        let absent = totals.missing(index)?;
+        let attachments = identity.attachment_counts()?;
+        let absent = attachments.missing;
         let attachments_missing = if absent == 0 { 0 } else { count_missing(identity, facts)? };
         Ok(Storage {
-            segment_bytes: folder_bytes(&store.join("segments")),
+            segment_bytes: identity.recent_segment_bytes(),
             index_bytes: folder_bytes(&identity.folder.index_path()),
             events,
-            documents: totals.documents,
-            attachments: totals.attachments() - absent,
+            documents: DocumentCounts::of(identity, facts)?.documents,
+            attachments: attachments.referenced - absent,
             attachments_missing,
             free_bytes,
             damaged: identity.is_damaged(),

@@ -83,6 +83,10 @@ pub(super) async fn of(
         return Ok(none);
     };
     let subjects = Vec::from_iter(folders.iter().map(|known| Subject::of(node, known)));
+    let is_complete = !has_unsent && subjects.iter().all(Subject::is_complete);
+    if is_complete && Exposure::has_every_file(replica).await.unwrap_or(false) {
+        return Ok(none);
+    }
     let mut is_available = false;
     let found = Exposure::cached(replica, has_unsent, (subjects.clone(), pinned_ms), |exposure| {
         is_available = true;

@@ -8,7 +8,7 @@ use super::Ask;
 use crate::identity::handle::Handle;
 use rhizome_block::Cid;
 use rhizome_identity::DeviceId;
-use rhizome_replica::{Message, WANT_MAX};
+use rhizome_replica::{Message, SetMessage, WANT_MAX};
 use serde_bytes::ByteBuf;
 use tokio::sync::{mpsc, watch};
 
@@ -105,6 +105,10 @@ fn weight(message: &Message) -> usize {
         Message::Kept { pins: cids } | Message::WantBlocks { cids } | Message::Lacks { cids } => {
             NAME_BYTES * cids.len()
         }
+        Message::Sets(SetMessage::List { held, known, .. }) => {
+            NAME_BYTES * (held.len() + known.len())
+        }
+        Message::Sets(SetMessage::Digests(digests)) => digests.len(),
         Message::Heads { heads } => NAME_BYTES * heads.len(),
         Message::Hello(hello) => NAME_BYTES * (hello.heads.len() + hello.pins.len()),
         _ => 0,
