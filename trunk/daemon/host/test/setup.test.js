@@ -95,6 +95,7 @@ test("behind a proxy, the unit runs the host as the folder's owner", async (t) =
   assert.match((await schedule('--backup-to', join(dir, 'inside'))).error.message, /inside the host's folder/);
   const bucket = join(root, 'bucket.json');
   const refusal = async () => (await schedule('--backup-to', bucket)).error.message;
+  assert.match(await refusal(), /the bucket's file is missing/);
   fs.writeFileSync(bucket, '');
   assert.match(await refusal(), /neither a folder nor a bucket's file/);
   fs.writeFileSync(bucket, JSON.stringify({ version: 1, bucket: 's3://b', endpoint: 'http://127.0.0.1:1', secret: '', heartbeat_ms: 100 }));

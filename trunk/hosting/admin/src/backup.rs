@@ -12,6 +12,8 @@ mod folder;
 mod manifest;
 mod restore;
 mod restored;
+mod scratch;
+mod scrub;
 mod segments;
 mod shared;
 mod store;
@@ -35,7 +37,7 @@ use serde::Serialize;
 use std::num::NonZeroUsize;
 use std::path::Path;
 use std::{fs, io};
-use store::History;
+use store::{History, Writing};
 
 /// Receives the phase, and the numbers of files and bytes done in it.
 pub type Progress<'a> = &'a dyn Fn(&'static str, u64, u64);
@@ -74,7 +76,7 @@ pub struct Created {
     pub backup: Backup,
     /// The size of the files that were read from the host, because they were new or had changed.
     pub copied_bytes: u64,
-    /// Why old backups still take space.
+    /// Damage that was found in earlier backups, and why old ones still take space.
     #[serde(skip)]
     pub warnings: Vec<String>,
 }
@@ -103,15 +105,33 @@ pub fn create(
 ) -> Result<Created, ApiError> {
     check_is_host(dir)?;
     check_is_path(to)?;
-    let (to, key) = (&real_folder(to), dir.join(HOST_KEY));
+    let to = &real_folder(to);
     check_is_outside(dir, to)?;
+    scratch::remove_stale(dir);
+    let created = write(dir, store::begin(dir, to)?, options, clock::now_ms(), progress)?;
+    destination::remember(dir, to);
+    Ok(created)
+}
+
+fn write(
+    dir: &Path,
+    (store, mut draft): Writing,
+    options: Options<'_>,
+    now_ms: u64,
+    progress: Progress<'_>,
+) -> Result<Created, ApiError> {
+    let key = dir.join(HOST_KEY);
     let host = blake3::hash(&fs::read(&key).map_err(failed("read", &key))?).to_string();
-    let (store, mut draft) = store::begin(dir, to)?;
     let history = History::new(&*store, &host);
-    let previous = if options.is_full { None } else { history.newest()? };
-    let scratch = draft.scratch();
-    let mut builder = Builder::new(&mut *draft, previous.as_ref(), clock::now_ms(), progress);
-    if uses_bucket(dir) {
+    let mut previous = if options.is_full { None } else { history.newest()? };
+    let is_suspect = store.is_suspect(&host)?;
+    let mut warnings: Vec<String> = store.warning().into_iter().collect();
+    if let Some(previous) = &mut previous {
+        warnings.extend(scrub::drop_damaged(&history, previous, is_suspect, now_ms, progress)?);
+    }
+    let scratch = uses_bucket(dir).then(|| draft.scratch()).transpose()?;
+    let mut builder = Builder::new(&mut *draft, previous.as_ref(), now_ms, progress);
+    if let Some(scratch) = scratch {
         shared::host(dir, options.storage_file, &scratch, &mut builder)?;
         copy::host(dir, &|name| rhizome_fleet::is_node_file(dir, name), &mut builder)?;
     } else {
@@ -122,14 +142,16 @@ pub fn create(
     manifest.check(&dir.display().to_string())?;
     let time = moment(manifest.created_ms).replace([':', 'Z'], "");
     let name = format!("{PREFIX}{time}.{:03}Z", manifest.created_ms % 1000);
-    let (mut expired, mut warnings) = (Vec::new(), Vec::new());
+    let mut expired = Vec::new();
     match options.keep {
         Some(keep) if may_delete => expired.extend(history.names().skip(keep.get() - 1)),
         Some(_) => warnings.push(RETENTION_SUSPENDED.to_owned()),
         None => {}
     }
     warnings.extend(draft.commit(&name, &manifest, &expired)?);
-    destination::remember(dir, to);
+    if is_suspect && let Err(error) = store.set_suspect(&host, false) {
+        warnings.push(format!("the next backup checks every file again: {}", describe(&error)));
+    }
     Ok(Created { backup: manifest.summary(store.path(&name)), copied_bytes, warnings })
 }
 
@@ -150,20 +172,34 @@ pub fn list(path: &Path) -> Result<Listing, ApiError> {
 }
 
 /// Checks every file of the backup at `path`. If that is a folder of backups or a bucket, it checks
-/// the one with this name, or the newest.
+/// the one with this name, or the newest. After damage, the next backup checks all that it shares.
 ///
 /// # Errors
 ///
 /// Fails if there is no backup, or a file is missing or differs from the manifest.
 pub fn verify(path: &Path, name: Option<&str>, progress: Progress<'_>) -> Result<Backup, ApiError> {
     let (store, backup) = store::find(path, name)?;
-    let (manifest, mut bytes) = (store.manifest(&backup)?, 0);
+    check_files(&*store, &backup, progress)
+}
+
+fn check_files(
+    store: &dyn store::Store,
+    backup: &str,
+    progress: Progress<'_>,
+) -> Result<Backup, ApiError> {
+    let (manifest, mut bytes) = (store.manifest(backup)?, 0);
     for (done, (name, entry)) in (1..).zip(&manifest.files) {
-        store.read(&backup, name, entry, &mut io::sink())?;
+        if let Err(error) = store.read(backup, name, entry, &mut io::sink()) {
+            if !store::is_outage(&error) {
+                // The destination may be read-only. The error's hint covers that case.
+                let _ = store.set_suspect(manifest.host().unwrap_or_default(), true);
+            }
+            return Err(error);
+        }
         bytes += entry.bytes;
         progress("files verified", done, bytes);
     }
-    Ok(manifest.summary(store.path(&backup)))
+    Ok(manifest.summary(store.path(backup)))
 }
 
 fn check_is_host(dir: &Path) -> Result<(), ApiError> {

@@ -14,6 +14,7 @@ const PHOTOS = process.env.RHIZOME_LONG ? 100 : 8;
 const PHOTO_BYTES = 3 * MIB;
 
 const create = (to, flags = '--keep 2') => `admin backup create --to ${to} ${flags}`.trim();
+const day = (backup) => Math.floor(backup.created_ms / 86_400_000);
 const names = async (host, to) => (await host.command(`admin backup list ${to}`)).backups.map((it) => basename(it.path));
 
 /** Stops the host once it has the photos, so that nothing changes any more. */
@@ -72,20 +73,28 @@ async function survivesKills(scene) {
   assert.equal((await backUp(scene, places[0])).code, 0);
 }
 
+/** The first backup of a day in UTC also reads a share of the earlier files. */
+async function backUpOnTheSameDay(scene, to) {
+  const previous = (await scene.host.command(`admin backup list ${to}`)).backups.at(-1);
+  const result = await backUp(scene, to);
+  return day(result.data) === day(previous) ? result : backUp(scene, to);
+}
+
 async function copiesOnlyChanges(t, scene) {
   for (const to of scene.places) {
-    const { data, io, bytes, requests } = await backUp(scene, to);
+    const { data, io, bytes, requests } = await backUpOnTheSameDay(scene, to);
     t.diagnostic(`unchanged ${data.bytes} B to ${basename(to)}: ${io} B of I/O, ${bytes} B in ${requests.length} requests`);
     assert.ok(data.bytes > PHOTOS * PHOTO_BYTES && io + bytes < data.bytes / 100);
     assert.ok(requests.length <= 20, requests.join());
   }
   await addPhotos(scene, 1);
   for (const to of scene.places) {
+    const previous = (await scene.host.command(`admin backup list ${to}`)).backups.at(-1);
     const { data, bytes, requests } = await backUp(scene, to);
     t.diagnostic(`one more photo to ${basename(to)}: ${data.copied_bytes} B copied, ${bytes} B in ${requests.length} requests`);
     assert.ok(data.copied_bytes > PHOTO_BYTES && data.copied_bytes < data.bytes / 2);
-    // The download, the upload and reading it back.
-    assert.ok(bytes < 3 * data.copied_bytes + MIB);
+    // The download, the upload and reading it back. After midnight, earlier files are due too.
+    assert.ok(bytes < 3 * data.copied_bytes + MIB + (day(data) === day(previous) ? 0 : previous.bytes));
     const kept = await names(scene.host, to);
     assert.deepEqual([kept.length, kept[1]], [2, basename(data.path)]);
     const older = await scene.host.command(`admin backup verify ${to} --name ${kept[0]}`);
@@ -137,7 +146,14 @@ async function restoreIntoBucket(fleet, front, file) {
   await interrupt(node, restore('restored'), hold(front, /PUT \/rhizome\/restored\/tenants/, 1).reached);
   front.fault = undefined;
   assert.equal(readdirSync(join(node.folder, '.rhizome-unfinished/identities')).length, 1);
+  // The last request opens the bucket to nodes.
+  await interrupt(node, restore('restored'), hold(front, /PUT \/rhizome\/restored\/cluster/).reached);
+  front.fault = undefined;
+  assert.ok(['node-id', 'host-storage.json.pending'].every((it) => existsSync(join(node.folder, it))));
+  // As if it had been killed before it moved this file.
+  renameSync(join(node.folder, 'transport.key'), join(node.folder, '.rhizome-unfinished/transport.key'));
   assert.equal((await measured(node, restore('restored'))).code, 9);
+  assert.ok(['.rhizome-unfinished', 'host-storage.json.pending'].every((it) => !existsSync(join(node.folder, it))));
   assert.deepEqual(readdirSync(join(node.folder, 'identities')), []);
   assert.equal((await node.command('admin storage status')).tenants, 2);
   return node;

@@ -14,7 +14,7 @@ use rhizome_api::{AdminBackupRecord, ApiError, Exit, word};
 use rhizome_fleet::Credentials;
 use serde_json::json;
 use std::num::NonZeroUsize;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 const CREATE: &str = "admin.backup.create";
 const INIT: &str = "admin.backup.init";
@@ -223,12 +223,7 @@ async fn restore(choice: Choice, into: IntoArgs, context: &Context) -> Result<Ex
         warnings.extend(storage_warnings(&dir.join("host-storage.json"), credentials));
     }
     let backup = with_progress(context, move |progress| {
-        let restored = backup::restore(&backup, name.as_deref(), &dir, bucket, progress)?;
-        // The setting names the bucket of the old host.
-        if PodConfig::of_file(&edit::file(&dir)).is_ok_and(|it| it.storage_file.is_some()) {
-            edit::store(&dir, "storage_file", None)?;
-        }
-        Ok(restored)
+        backup::restore(&backup, name.as_deref(), &dir, bucket, &clear_storage_file, progress)
     });
     let backup = backup.await?;
     warnings.extend(gaps(&backup));
@@ -236,6 +231,14 @@ async fn restore(choice: Choice, into: IntoArgs, context: &Context) -> Result<Ex
     let run = format!("rhizome --dir {} run --host", word(&context.dir.to_string_lossy()));
     context.next_steps(&[(&run, "start it at the old host's address")]);
     Ok(exit(&backup))
+}
+
+/// The setting names the bucket of the old host.
+fn clear_storage_file(dir: &Path) -> Result<(), ApiError> {
+    if PodConfig::of_file(&edit::file(dir)).is_ok_and(|it| it.storage_file.is_some()) {
+        edit::store(dir, "storage_file", None)?;
+    }
+    Ok(())
 }
 
 async fn with_progress<T: Send + 'static>(

@@ -68,6 +68,10 @@ impl Schedule {
             folder: folder.unwrap_or(old.folder),
             keep: flags.backup_keep.unwrap_or(old.keep),
         };
+        if settings.enabled {
+            // The installed schedule may name a bucket's file that has disappeared since.
+            rhizome_admin::backup::check_is_path(Path::new(&settings.folder))?;
+        }
         if let Some(why) = settings.obstacle(dir, args).filter(|_| settings.enabled) {
             let message = format!("cannot schedule backups to {}: {why}", settings.folder);
             let hint = "name a new folder with --backup-to, or pass --no-backup";

@@ -6,8 +6,9 @@ mod draft;
 pub(super) use draft::begin;
 
 use super::manifest::{Entry, Hashing, Manifest, damaged};
-use super::store::Store;
+use super::store::{Store, suspect_marker};
 use super::{check_is_outside, failed};
+use crate::platform::replace_keeping_owner;
 use catalog::Catalog;
 use rhizome_api::{ApiError, Problem};
 use rhizome_bucket::{Bucket, Credentials, S3Config};
@@ -18,10 +19,15 @@ use std::io::{self, ErrorKind, Write};
 use std::path::Path;
 
 const CATALOG: &str = "backups/catalog";
+/// The catalog as of the last commit. Without a catalog, no chunk can be attributed to a file.
+const CATALOG_COPY: &str = "backups/catalog-copy";
 const CHUNKS: &str = "backups/chunks";
 
+const NO_CATALOG_HINT: &str = "check that this is the bucket's file, and restore backups/catalog \
+    from the provider's versions; or run rhizome admin backup init with a new prefix and --file";
+
 /// Prepares a bucket for backups of the host in `dir`, and writes its address, its credentials and
-/// a new secret to `path`. If that file exists, it keeps its secret, and the backups stay.
+/// a new secret to `path`. If that file exists, it keeps its secret, its owner and the backups.
 ///
 /// # Errors
 ///
@@ -39,12 +45,13 @@ pub fn init_bucket(
     bucket.probe().map_err(unavailable)?;
     let is_new = match bucket.get(CATALOG) {
         Ok(Some(_)) => false,
-        Ok(None) if bucket.list(CHUNKS).map_err(unavailable)?.is_empty() => true,
         Err(error) if error.kind() != ErrorKind::InvalidData => return Err(unavailable(error)),
+        _ if read_catalog(&bucket, file.url(), CATALOG_COPY).is_ok() => false,
+        Ok(None) if bucket.list(CHUNKS).map_err(unavailable)?.is_empty() => true,
         _ => return Err(occupied(file.url())),
     };
     // First, so that the bucket never depends on a secret that was not saved.
-    file.write(path).map_err(failed("write", path))?;
+    replace_keeping_owner(path, &|new| file.write(new)).map_err(failed("write", path))?;
     let catalog = Catalog::new(clock::random()).to_bytes();
     if is_new && bucket.put_if(CATALOG, None, &catalog).map_err(unavailable)?.is_none() {
         return Err(occupied(file.url()));
@@ -57,7 +64,9 @@ pub(super) struct Backups {
     bucket: Bucket,
     url: String,
     catalog: Catalog,
-    version: Version,
+    /// `None` while the catalog is lost.
+    version: Option<Version>,
+    is_from_copy: bool,
 }
 
 impl Backups {
@@ -68,13 +77,16 @@ impl Backups {
     }
 
     fn read(bucket: Bucket, url: String) -> Result<Self, ApiError> {
-        let Some(found) = bucket.get(CATALOG).map_err(|it| unavailable(&url, &it))? else {
-            let error =
-                ApiError::new(Problem::UNKNOWN_NAME, format!("{url} has no backup catalog"));
-            return Err(error.hint("to start again, run rhizome admin backup init"));
+        let (catalog, version) = match read_catalog(&bucket, &url, CATALOG) {
+            Ok((catalog, version)) => (catalog, Some(version)),
+            Err(error) if is_lost(&error) => match read_catalog(&bucket, &url, CATALOG_COPY) {
+                Ok((catalog, _)) => (catalog, None),
+                Err(second) if is_lost(&second) => return Err(error.hint(NO_CATALOG_HINT)),
+                Err(second) => return Err(second),
+            },
+            Err(error) => return Err(error),
         };
-        let catalog = Catalog::parse(&found.bytes, &format!("{url}/{CATALOG}"))?;
-        Ok(Self { bucket, url, catalog, version: found.version })
+        Ok(Self { bucket, url, catalog, is_from_copy: version.is_none(), version })
     }
 
     /// `path` names the file in errors.
@@ -124,6 +136,43 @@ impl Store for Backups {
     ) -> Result<(), ApiError> {
         self.download(entry, &format!("{}/{name}", self.path(backup)), to)
     }
+
+    fn is_suspect(&self, host: &str) -> Result<bool, ApiError> {
+        match self.bucket.get(&marker_key(host)) {
+            Err(error) if error.kind() == ErrorKind::InvalidData => Ok(true),
+            found => found.map(|it| it.is_some()).map_err(|it| unavailable(&self.url, &it)),
+        }
+    }
+
+    fn set_suspect(&self, host: &str, is_suspect: bool) -> Result<(), ApiError> {
+        let key = marker_key(host);
+        let set = match is_suspect {
+            true => self.bucket.put(&key, &[]),
+            false => self.bucket.delete(vec![key]),
+        };
+        set.map_err(|it| unavailable(&self.url, &it))
+    }
+
+    fn warning(&self) -> Option<String> {
+        let url = &self.url;
+        self.is_from_copy.then(|| format!("{url}/{CATALOG} was lost, and rebuilt from its copy"))
+    }
+}
+
+fn read_catalog(bucket: &Bucket, url: &str, key: &str) -> Result<(Catalog, Version), ApiError> {
+    let Some(found) = bucket.get(key).map_err(|it| unavailable(url, &it))? else {
+        return Err(ApiError::new(Problem::UNKNOWN_NAME, format!("{url} has no backup catalog")));
+    };
+    Ok((Catalog::parse(&found.bytes, &format!("{url}/{key}"))?, found.version))
+}
+
+/// Whether [`read_catalog`] failed for a missing or damaged object.
+fn is_lost(error: &ApiError) -> bool {
+    error.id == Problem::UNKNOWN_NAME.id || error.id == Problem::DAMAGED.id
+}
+
+fn marker_key(host: &str) -> String {
+    format!("backups/{}", suspect_marker(host))
 }
 
 fn chunk_key(name: &str) -> String {
@@ -140,3 +189,6 @@ fn occupied(url: &str) -> ApiError {
     let message = format!("{url} already holds backups, which this file cannot read");
     ApiError::new(Problem::EXISTS, message).hint("use their file, or choose another prefix")
 }
+
+#[cfg(test)]
+mod tests;

@@ -18,6 +18,8 @@ pub(super) struct Builder<'a> {
     /// What is still in the draft after a discard. The next attempt takes what has not changed.
     discarded_files: BTreeMap<String, Entry>,
     discarded_folders: BTreeSet<String>,
+    /// The tenants whose list of copies is unreadable.
+    unlisted: BTreeSet<String>,
     added_bytes: u64,
     copied_bytes: u64,
     progress: Progress<'a>,
@@ -37,6 +39,7 @@ impl<'a> Builder<'a> {
             manifest: Manifest::new(now_ms),
             discarded_files: BTreeMap::new(),
             discarded_folders: BTreeSet::new(),
+            unlisted: BTreeSet::new(),
             added_bytes: 0,
             copied_bytes: 0,
             progress,
@@ -148,6 +151,12 @@ impl<'a> Builder<'a> {
         });
     }
 
+    /// Gives up all copies of a tenant, current and removed, because it is unknown which exist.
+    pub(super) fn give_up_tenant(&mut self, id: &str, error: &ApiError) {
+        self.give_up(&format!("identities/{id}"), error);
+        self.unlisted.insert(id.to_owned());
+    }
+
     pub(super) fn has_given_up(&self, folder: &str) -> bool {
         self.manifest.unreadable.iter().any(|it| it.folder == folder)
     }
@@ -167,7 +176,7 @@ impl<'a> Builder<'a> {
             for at in wanted.clone() {
                 let lost = self.manifest.unreadable[at].clone();
                 let then = earlier.manifest.unreadable.iter().find(|it| it.tenant == lost.tenant);
-                match self.take_tenant(&earlier, &lost)? {
+                match self.take_tenant(history, &earlier, &lost)? {
                     Some(true) => {
                         let copy_ms = then.and_then(|it| it.copy_ms);
                         self.manifest.unreadable[at].copy_ms =
@@ -195,11 +204,12 @@ impl<'a> Builder<'a> {
     /// `None` if `earlier` has no copy, and false if that is incomplete.
     fn take_tenant(
         &mut self,
+        history: &History<'_>,
         earlier: &Earlier,
         lost: &Unreadable,
     ) -> Result<Option<bool>, ApiError> {
         let mut folders = earlier.manifest.folders_of(&lost.tenant);
-        if folders.contains(&&lost.folder) {
+        if folders.contains(&&lost.folder) && !self.unlisted.contains(&lost.tenant) {
             folders.retain(|folder| **folder == lost.folder);
         } else {
             // The tenant was removed or restored since, or its directory entry is unreadable.
@@ -207,10 +217,28 @@ impl<'a> Builder<'a> {
         }
         let mut is_complete = true;
         for folder in &folders {
-            is_complete &=
-                self.manifest.folders.contains(*folder) || self.take_folder(earlier, folder)?;
+            is_complete &= self.manifest.folders.contains(*folder)
+                || self.is_usable(history, earlier, folder)?
+                    && self.take_folder(earlier, folder)?;
         }
         Ok((!folders.is_empty()).then_some(is_complete))
+    }
+
+    /// Reads the files of a last copy, except those that the scrub left in the previous backup.
+    fn is_usable(
+        &self,
+        history: &History<'_>,
+        earlier: &Earlier,
+        folder: &str,
+    ) -> Result<bool, ApiError> {
+        let scrubbed = self.previous.filter(|previous| previous.name == earlier.name);
+        for (name, entry) in earlier.manifest.files_in(folder) {
+            let is_trusted = scrubbed.is_some_and(|it| it.manifest.files.contains_key(name));
+            if !is_trusted && !history.is_intact(&earlier.name, name, entry)? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     fn take_folder(&mut self, earlier: &Earlier, folder: &str) -> Result<bool, ApiError> {

@@ -1,7 +1,7 @@
 //! Keeps backups from filling the host's disk, for example below an unplugged disk's mount point.
 
 use super::folder::{Backups, LOCK};
-use super::store::Store;
+use super::store::{Store, check_is_path};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::disk_space::FREE_BYTES_LOW;
 use rhizome_home::platform::real_folder;
@@ -19,8 +19,10 @@ pub(super) const MARKER: &str = "backed-up-to-";
 ///
 /// # Errors
 ///
-/// Fails if an earlier backup was written to `to`, and no trace of it is there.
+/// Fails if an earlier backup was written to `to` and no trace of it is there, and as
+/// [`check_is_path`] does.
 pub fn check_destination(dir: &Path, to: &Path) -> Result<(), ApiError> {
+    check_is_path(to)?;
     let to = &real_folder(to);
     let has_backups = || Backups::inside(to).is_ok_and(|backups| !backups.names().is_empty());
     if to.is_file() || to.join(LOCK).exists() || has_backups() {

@@ -1,7 +1,7 @@
 //! Backups in a folder. Each is a complete tree, whose unchanged files are hard links.
 
 use super::manifest::{Entry, Hashing, Manifest, damaged};
-use super::store::{Draft, Store, Writing};
+use super::store::{Draft, Store, Writing, suspect_marker};
 use super::{PREFIX, destination, failed, names, remove};
 use crate::platform::create_private;
 use rhizome_api::{ApiError, Problem};
@@ -38,6 +38,15 @@ impl Backups {
         names.retain(|name| name.starts_with(PREFIX) && folder.join(name).is_dir());
         Ok(Self { folder: folder.to_owned(), names })
     }
+
+    /// `None` for a single backup that was copied out of its folder, and so shares nothing.
+    fn marker(&self, host: &str) -> Option<PathBuf> {
+        let folder = match self.names.first().is_some_and(String::is_empty) {
+            true => Some(self.folder.join("..")).filter(|it| it.join(LOCK).exists())?,
+            false => self.folder.clone(),
+        };
+        Some(folder.join(format!(".rhizome-{}", suspect_marker(host))))
+    }
 }
 
 impl Store for Backups {
@@ -68,6 +77,16 @@ impl Store for Backups {
         to: &mut dyn Write,
     ) -> Result<(), ApiError> {
         read_checked(&self.folder.join(backup).join(DATA).join(name), entry, to)
+    }
+
+    fn is_suspect(&self, host: &str) -> Result<bool, ApiError> {
+        Ok(self.marker(host).is_some_and(|marker| marker.exists()))
+    }
+
+    fn set_suspect(&self, host: &str, is_suspect: bool) -> Result<(), ApiError> {
+        let Some(marker) = self.marker(host) else { return Ok(()) };
+        let set = if is_suspect { write_private(&marker, &[]) } else { fs::remove_file(&marker) };
+        set.map_err(failed("change", &marker))
     }
 }
 
@@ -106,8 +125,8 @@ impl FolderDraft {
 }
 
 impl Draft for FolderDraft {
-    fn scratch(&self) -> PathBuf {
-        self.staging.path().join("scratch")
+    fn scratch(&mut self) -> Result<PathBuf, ApiError> {
+        Ok(self.staging.path().join("scratch"))
     }
 
     fn reuse(&mut self, backup: &str, name: &str, entry: &Entry) -> Result<bool, ApiError> {
@@ -185,6 +204,11 @@ impl Staging {
 
     pub(super) fn path(&self) -> &Path {
         &self.0
+    }
+
+    /// Leaves the folder for the next run.
+    pub(super) fn keep(self) {
+        std::mem::forget(self);
     }
 }
 

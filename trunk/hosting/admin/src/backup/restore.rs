@@ -3,13 +3,13 @@
 use super::folder::{Staging, UNFINISHED};
 use super::manifest::{Manifest, tenant_of};
 use super::store::{self, Store};
-use super::{Backup, Progress, failed, names, restored};
+use super::{Backup, Progress, failed, names, remove, restored};
 use crate::platform::create_private;
 use rhizome_api::{ApiError, Problem};
 use rhizome_bucket::{Credentials, S3Config};
 use rhizome_fleet::Import;
 use rhizome_home::Home;
-use rhizome_store::{create_private_folder, sync_folder};
+use rhizome_store::{create_private_folder, sync_folder, write_private};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
@@ -17,11 +17,14 @@ use std::path::Path;
 /// A folder with only these entries counts as empty. It may be a mount point.
 const IGNORED: [&str; 3] = ["lost+found", "run", UNFINISHED];
 
+/// In the staging folder, once the bucket and that folder are complete: the backup's time.
+pub(super) const INSTALLING: &str = "run/installing";
+
 /// Restores the backup at `path` as the host folder `dir`. If `path` is a folder of backups or a
 /// bucket, it restores the one with this name, or the newest. Call it outside an async context.
 ///
 /// With `bucket`, the host is stored there and `dir` becomes its first node, which needs space for
-/// only one tenant at a time.
+/// only one tenant at a time. `prepare` may change the restored folder before it becomes `dir`.
 ///
 /// # Errors
 ///
@@ -31,16 +34,24 @@ pub fn restore(
     name: Option<&str>,
     dir: &Path,
     bucket: Option<(S3Config, Credentials)>,
+    prepare: &dyn Fn(&Path) -> Result<(), ApiError>,
     progress: Progress<'_>,
 ) -> Result<Backup, ApiError> {
     let (store, name) = store::find(path, name)?;
     let (manifest, may_resume) = (store.manifest(&name)?, bucket.is_some());
+    let (backup, time) = (manifest.summary(store.path(&name)), manifest.created_ms.to_string());
+    let bucket = match bucket {
+        Some((config, credentials)) if is_installing(dir, &time) => {
+            return finish_install(dir, config, credentials).map(|()| backup);
+        }
+        bucket => bucket,
+    };
     create_private_folder(dir).map_err(failed("create", dir))?;
     check_empty(dir, may_resume)?;
     // Keeps a service manager from starting a new, empty host meanwhile.
     let _lock = restored::lock(dir)?;
     let staging = Staging::new(dir)?;
-    let (to, backup) = (staging.path(), manifest.summary(store.path(&name)));
+    let to = staging.path();
     let mut unpacker = Unpacker { store: &*store, name: &name, to, done: (0, 0), progress };
     let mut parts = parts(&manifest);
     unpacker.unpack(&manifest, &parts.remove(&None).unwrap_or_default())?;
@@ -54,9 +65,35 @@ pub fn restore(
     }
     link_sponsors(&home)?;
     restored::mark_identities(&home)?;
-    let install = || check_empty(dir, may_resume).and_then(|()| move_contents(to, dir));
-    import.map_or_else(install, |import| import.finish(&home, &install))?;
-    Ok(backup)
+    prepare(to)?;
+    let install = || {
+        check_empty(dir, may_resume)?;
+        write_private(&to.join(INSTALLING), time.as_bytes()).map_err(failed("write to", to))?;
+        move_contents(to, dir)
+    };
+    let installed = import.map_or_else(install, |import| import.finish(&home, &install));
+    if installed.is_err() && is_installing(dir, &time) {
+        staging.keep();
+    }
+    installed.map(|()| backup)
+}
+
+/// Whether a restore of this backup into a bucket stopped after the upload. An interrupted
+/// migration also leaves `node-id` and the pending file, but has restored nothing.
+fn is_installing(dir: &Path, time: &str) -> bool {
+    let marker = fs::read(dir.join(UNFINISHED).join(INSTALLING));
+    dir.join(Import::PENDING_FILE).exists() && marker.is_ok_and(|it| it == time.as_bytes())
+}
+
+fn finish_install(dir: &Path, config: S3Config, credentials: Credentials) -> Result<(), ApiError> {
+    let staging = dir.join(UNFINISHED);
+    {
+        let _lock = restored::lock(dir)?;
+        move_contents(&staging, dir)?;
+    }
+    // The folder has its `node-id`, so this only opens the bucket to nodes.
+    rhizome_fleet::migrate_with(dir, config, credentials, &|_| {})?;
+    remove(&staging).map_err(failed("delete", &staging))
 }
 
 /// The paths of one identity, or those of the host itself.

@@ -47,7 +47,11 @@ pub(super) fn host(
     for id in export.tenants()? {
         let unreadable = match split(tenant(&export, &id, builder))? {
             Ok(unreadable) => unreadable,
-            Err(error) => vec![(format!("identities/{id}"), error)],
+            Err(error) => {
+                export.check()?;
+                builder.give_up_tenant(&id, &failed("it from the bucket", &error));
+                continue;
+            }
         };
         for (folder, error) in unreadable {
             // An outage is no property of this tenant.

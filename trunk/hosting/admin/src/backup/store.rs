@@ -3,7 +3,7 @@
 use super::manifest::{Entry, Manifest};
 use super::{bucket, folder};
 use rhizome_api::{ApiError, Problem};
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 /// The finished backups in one place.
@@ -28,19 +28,38 @@ pub(super) trait Store {
         to: &mut dyn Write,
     ) -> Result<(), ApiError>;
 
+    /// Whether a verification found damage in a backup of this host since its last one.
+    fn is_suspect(&self, host: &str) -> Result<bool, ApiError>;
+
+    fn set_suspect(&self, host: &str, is_suspect: bool) -> Result<(), ApiError>;
+
+    /// Damage that did not prevent opening the store.
+    fn warning(&self) -> Option<String> {
+        None
+    }
+
     /// `None` if the manifest is unusable. A bucket that does not respond proves nothing.
     fn intact_manifest(&self, backup: &str) -> Result<Option<Manifest>, ApiError> {
         match self.manifest(backup) {
-            Err(error) if error.id == Problem::HOST_STORAGE.id => Err(error),
+            Err(error) if is_outage(&error) => Err(error),
             read => Ok(read.ok()),
         }
     }
 }
 
+pub(super) fn is_outage(error: &ApiError) -> bool {
+    error.id == Problem::HOST_STORAGE.id
+}
+
+/// The name of the empty file or object behind [`Store::is_suspect`].
+pub(super) fn suspect_marker(host: &str) -> String {
+    format!("damaged-{}", &blake3::hash(host.as_bytes()).to_hex()[..16])
+}
+
 /// A backup in progress. Nothing refers to it before [`Draft::commit`].
 pub(super) trait Draft {
     /// An unused path for a few temporary files.
-    fn scratch(&self) -> PathBuf;
+    fn scratch(&mut self) -> Result<PathBuf, ApiError>;
 
     /// Lets changed files share their unchanged parts with an earlier backup.
     fn offer(&mut self, _earlier: &Manifest) {}
@@ -94,6 +113,19 @@ impl<'a> History<'a> {
         Ok(self.store.intact_manifest(&name)?.map(|manifest| Earlier { name, manifest }))
     }
 
+    /// Reads a file of a backup, and compares it with its entry.
+    pub(super) fn is_intact(
+        &self,
+        backup: &str,
+        name: &str,
+        entry: &Entry,
+    ) -> Result<bool, ApiError> {
+        match self.store.read(backup, name, entry, &mut io::sink()) {
+            Err(error) if is_outage(&error) => Err(error),
+            read => Ok(read.is_ok()),
+        }
+    }
+
     pub(super) fn newest(&self) -> Result<Option<Earlier>, ApiError> {
         self.names().find_map(|name| self.read(name).transpose()).transpose()
     }
@@ -131,12 +163,19 @@ pub(super) fn find(path: &Path, name: Option<&str>) -> Result<(Box<dyn Store>, S
 ///
 /// # Errors
 ///
-/// Fails for a bucket's URL, which would otherwise name a local folder.
+/// Fails for a bucket's URL and for a missing `.json` file. Both would otherwise name a local
+/// folder, whose backups are not encrypted.
 pub fn check_is_path(path: &Path) -> Result<(), ApiError> {
-    if !path.to_string_lossy().starts_with("s3://") {
-        return Ok(());
+    if path.to_string_lossy().starts_with("s3://") {
+        let message = format!("cannot use {}: name the bucket's file instead", path.display());
+        let hint = "rhizome admin backup init s3://BUCKET/PREFIX --endpoint URL --file FILE";
+        return Err(ApiError::new(Problem::USAGE, message).hint(hint));
     }
-    let message = format!("cannot use {}: name the bucket's file instead", path.display());
-    let hint = "rhizome admin backup init s3://BUCKET/PREFIX --endpoint URL --file FILE";
-    Err(ApiError::new(Problem::USAGE, message).hint(hint))
+    if path.extension().is_some_and(|it| it.eq_ignore_ascii_case("json")) && !path.exists() {
+        let message = format!("cannot use {}: the bucket's file is missing", path.display());
+        let hint = "check the path, or restore the file from your copy; \
+            for a new bucket, run rhizome admin backup init";
+        return Err(ApiError::new(Problem::LOCAL_FILE, message).hint(hint));
+    }
+    Ok(())
 }

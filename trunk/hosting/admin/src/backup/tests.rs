@@ -13,10 +13,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use tempfile::{TempDir, tempdir};
 
 mod incremental;
+mod mishaps;
 
 const JOURNAL: &str = "identities/a/store/segments";
 
-fn silent(_: &str, _: u64, _: u64) {}
+pub(super) fn silent(_: &str, _: u64, _: u64) {}
 
 fn create(
     dir: &Path,
@@ -28,7 +29,7 @@ fn create(
     created.map(|created| created.backup.summary)
 }
 
-fn host() -> TempDir {
+pub(super) fn host() -> TempDir {
     let dir = tempdir().unwrap();
     let home = Home::open(dir.path()).unwrap();
     home.transport_key(clock::random()).unwrap();

@@ -57,6 +57,16 @@ impl Catalog {
         self.started += 1;
     }
 
+    /// Makes the next run later than the one that uploaded this chunk. A copy of the catalog does
+    /// not count the runs that started after its commit.
+    pub(super) fn skip_run_of(&mut self, chunk: &str) {
+        self.started = self.started.max(run_of(chunk).unwrap_or(0));
+    }
+
+    pub(super) const fn committed(&self) -> u64 {
+        self.committed
+    }
+
     pub(super) fn commit_run(&mut self, new: Row, expired: &[String]) {
         self.committed = self.started;
         self.backups.retain(|row| !expired.contains(&row.name));

@@ -1,12 +1,15 @@
 //! Uploads a backup's new chunks, commits it, and deletes the chunks that no backup needs.
 
 use super::catalog::{Catalog, Row, hash_of};
-use super::{Backups, CATALOG, CHUNKS, chunk_key, unavailable};
+use super::{
+    Backups, CATALOG, CATALOG_COPY, CHUNKS, chunk_key, is_lost, read_catalog, unavailable,
+};
 use crate::backup::describe;
 use crate::backup::manifest::{Entry, Hashing, Manifest};
+use crate::backup::scratch::Scratch;
 use crate::backup::store::{Draft, Store, Writing};
 use rhizome_api::{ApiError, Problem};
-use rhizome_bucket::{Bucket, unique_name};
+use rhizome_bucket::Bucket;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -22,13 +25,18 @@ const BATCH_BYTES_MAX: usize = 16 << 20;
 const CHECK_INTERVAL_BATCHES: u64 = 16;
 
 pub(in crate::backup) fn begin(dir: &Path, file: &Path) -> Result<Writing, ApiError> {
-    let draft = BucketDraft::new(dir, Backups::open(file)?)?;
+    begin_in(dir, Backups::open(file)?)
+}
+
+pub(super) fn begin_in(dir: &Path, backups: Backups) -> Result<Writing, ApiError> {
+    let draft = BucketDraft::new(dir, backups)?;
     Ok((Box::new(draft.backups.clone()), Box::new(draft)))
 }
 
 struct BucketDraft {
     backups: Backups,
-    scratch: PathBuf,
+    host: PathBuf,
+    scratch: Option<Scratch>,
     /// All chunks in the bucket, and those of the batch.
     stored: BTreeSet<String>,
     /// The chunks that need no upload, by hash.
@@ -51,6 +59,13 @@ struct Upload {
 impl BucketDraft {
     fn new(dir: &Path, mut backups: Backups) -> Result<Self, ApiError> {
         let mut catalog = backups.catalog.clone();
+        if backups.version.is_none() {
+            let (bucket, url) = (&backups.bucket, &backups.url);
+            let chunks = bucket.list(CHUNKS).map_err(|it| unavailable(url, &it))?;
+            chunks.iter().for_each(|chunk| catalog.skip_run_of(&chunk.name));
+            // A damaged object has no version that a conditional write could name.
+            bucket.delete(vec![CATALOG.to_owned()]).map_err(|it| unavailable(url, &it))?;
+        }
         catalog.start_run();
         replace_catalog(&mut backups, catalog)?;
         let listed = backups.bucket.list(CHUNKS).map_err(|it| unavailable(&backups.url, &it))?;
@@ -59,7 +74,8 @@ impl BucketDraft {
         Ok(Self {
             leftovers: leftovers.map(|it| by_hash(it)).collect(),
             backups,
-            scratch: dir.join("run").join(format!("backup-{}", unique_name())),
+            host: dir.to_owned(),
+            scratch: None,
             stored,
             verified: BTreeMap::new(),
             chunks: Vec::new(),
@@ -100,9 +116,26 @@ impl BucketDraft {
         self.batches += 1;
         if self.batches.is_multiple_of(CHECK_INTERVAL_BATCHES) {
             let current = bucket.get(CATALOG).map_err(|it| unavailable(url, &it))?;
-            current.filter(|it| it.version == *version).ok_or_else(|| superseded(url))?;
+            current
+                .filter(|it| Some(&it.version) == version.as_ref())
+                .ok_or_else(|| superseded(url))?;
         }
         Ok(())
+    }
+
+    /// Makes the copy of the catalog at least as new as this run's commit.
+    fn copy_catalog(&self) -> Result<(), ApiError> {
+        let Backups { bucket, url, catalog, .. } = &self.backups;
+        let bytes = catalog.to_bytes();
+        let is_written = match read_catalog(bucket, url, CATALOG_COPY) {
+            Ok((copy, _)) if copy.committed() > catalog.committed() => Ok(false),
+            Ok((_, version)) => {
+                bucket.put_if(CATALOG_COPY, Some(&version), &bytes).map(|it| it.is_some())
+            }
+            Err(error) if is_lost(&error) => bucket.put(CATALOG_COPY, &bytes).map(|()| true),
+            Err(error) => return Err(error),
+        };
+        is_written.map_err(|it| unavailable(url, &it))?.then_some(()).ok_or_else(|| superseded(url))
     }
 
     /// Deletes those of `garbage` that none of the `older` backups refers to.
@@ -118,8 +151,8 @@ impl BucketDraft {
 }
 
 impl Draft for BucketDraft {
-    fn scratch(&self) -> PathBuf {
-        self.scratch.clone()
+    fn scratch(&mut self) -> Result<PathBuf, ApiError> {
+        Ok(self.scratch.insert(Scratch::new(&self.host)?).path())
     }
 
     fn offer(&mut self, earlier: &Manifest) {
@@ -189,6 +222,11 @@ impl Draft for BucketDraft {
         let host = manifest.host().unwrap_or_default().to_owned();
         catalog.commit_run(Row { name: name.to_owned(), host, manifest: entry }, expired);
         replace_catalog(&mut self.backups, catalog)?;
+        // Before the sweep, so that the copy never lists a backup whose chunks are deleted.
+        if let Err(error) = self.copy_catalog() {
+            let cause = describe(&error);
+            return Ok(Some(format!("the catalog was not copied, and no chunk deleted: {cause}")));
+        }
         let warning = |error| format!("unused chunks were not deleted: {}", describe(&error));
         Ok(self.sweep(garbage, &older).err().map(warning))
     }
@@ -209,9 +247,9 @@ impl Upload {
 }
 
 fn replace_catalog(backups: &mut Backups, catalog: Catalog) -> Result<(), ApiError> {
-    let written = backups.bucket.put_if(CATALOG, Some(&backups.version), &catalog.to_bytes());
+    let written = backups.bucket.put_if(CATALOG, backups.version.as_ref(), &catalog.to_bytes());
     let written = written.map_err(|it| unavailable(&backups.url, &it))?;
-    backups.version = written.ok_or_else(|| superseded(&backups.url))?;
+    backups.version = Some(written.ok_or_else(|| superseded(&backups.url))?);
     backups.catalog = catalog;
     Ok(())
 }

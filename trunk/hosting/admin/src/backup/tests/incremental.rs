@@ -95,7 +95,7 @@ fn an_unreadable_tenant_keeps_its_last_copy_beyond_the_retention() {
         let named: Vec<_> = unreadable.iter().map(|it| (&*it.tenant, it.copy_ms)).collect();
         assert_eq!((named, scene.count()), (vec![("a", Some(good_ms))], 1));
         let target = tempdir().unwrap();
-        restore(summary.path.as_ref(), None, target.path(), None, &silent).unwrap();
+        restore(summary.path.as_ref(), None, target.path(), None, &|_| Ok(()), &silent).unwrap();
         assert_eq!([JOURNAL, OTHER].map(|it| open(&target.path().join(it)).1), [40, 41]);
     }
     fs::remove_file(link).unwrap();
@@ -114,7 +114,7 @@ fn a_tenant_that_is_removed_and_unreadable_keeps_its_last_copy() {
         let summary = scene.back_up(1).backup.summary;
         assert!(!Path::new(&summary.path).join("data/removed/a-1").exists());
         let target = tempdir().unwrap();
-        restore(summary.path.as_ref(), None, target.path(), None, &silent).unwrap();
+        restore(summary.path.as_ref(), None, target.path(), None, &|_| Ok(()), &silent).unwrap();
         assert_eq!(open(&target.path().join(JOURNAL)).1, 40);
     }
 }
@@ -137,4 +137,54 @@ fn an_unreadable_file_of_the_host_itself_fails_the_backup() {
     scene.make_unreadable("");
     assert!(create(scene.dir.path(), scene.to.path(), NonZeroUsize::new(1), &silent).is_err());
     verify(scene.to.path(), None, &silent).unwrap();
+}
+
+/// Changes a file's contents, but not its size.
+fn decay(path: &Path) {
+    fs::write(path, vec![1; path.metadata().unwrap().len() as usize]).unwrap();
+}
+
+#[test]
+fn decay_is_found_within_a_cycle_and_copied_again() {
+    let scene = Scene::new();
+    let (dir, first) = (scene.dir.path(), scene.back_up(1));
+    decay(&first_segment(&first));
+    let mut warnings = Vec::new();
+    for quarter in 1..=4 {
+        let days = quarter * scrub::CYCLE_DAYS / 4;
+        let now_ms = first.backup.summary.created_ms + days * scrub::DAY_MS;
+        let writing = store::begin(dir, scene.to.path()).unwrap();
+        warnings.extend(write(dir, writing, Options::default(), now_ms, &silent).unwrap().warnings);
+    }
+    assert!(warnings.len() == 1 && warnings[0].contains("00000001.car"), "{warnings:?}");
+    verify(scene.to.path(), None, &silent).unwrap();
+}
+
+#[test]
+fn the_backup_after_a_failed_verification_shares_no_damage() {
+    let scene = Scene::new();
+    for names_the_backup in [false, true] {
+        let before = scene.back_up(1);
+        decay(&first_segment(&before));
+        let backup = Path::new(&before.backup.summary.path);
+        let path = if names_the_backup { backup } else { scene.to.path() };
+        verify(path, None, &silent).unwrap_err();
+        let after = scene.back_up(1);
+        let bytes = first_segment(&after).metadata().unwrap().len();
+        assert_eq!((after.copied_bytes, after.warnings.len()), (bytes, 1));
+        verify(scene.to.path(), None, &silent).unwrap();
+        assert!(names(scene.to.path()).unwrap().iter().all(|it| !it.contains("damaged")));
+    }
+}
+
+#[test]
+fn a_decayed_last_copy_is_not_shared() {
+    let scene = Scene::new();
+    decay(&first_segment(&scene.back_up(1)));
+    verify(scene.to.path(), None, &silent).unwrap_err();
+    scene.make_unreadable("identities/a");
+    for count in [2, 3] {
+        assert_eq!((scene.back_up(1).backup.unreadable[0].copy_ms, scene.count()), (None, count));
+        verify(scene.to.path(), None, &silent).unwrap();
+    }
 }
