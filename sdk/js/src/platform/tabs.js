@@ -45,6 +45,9 @@ const ANSWERED_MS = 2_000;
 /** After this long without an answer or a leader, a tab checks whether the site's data still exists. */
 const PROBE_MS = 2_000;
 
+/** A tab with listeners checks this often, because it cannot tell a stalled leader from a quiet one. */
+const LISTENER_PROBE_MS = 10_000;
+
 /** A pod that has grown large moves to a worker once no tab has written for this long. */
 const HANDOVER_IDLE_MS = 2_000;
 
@@ -122,6 +125,9 @@ export class Tabs {
     this.#channel = channel;
     channel.onmessage = ({ data }) => this.#hear(data);
     this.#standBy();
+    const probing = setInterval(() => this.#watched.size > 0 && this.#probe(), LISTENER_PROBE_MS);
+    if (signal.aborted) clearInterval(probing);
+    signal.addEventListener('abort', () => clearInterval(probing));
     addEventListener('pagehide', ({ persisted }) => persisted && this.#suspend(), { signal });
     this.#post({ kind: 'hello' });
   }
@@ -140,6 +146,11 @@ export class Tabs {
   }
 
   /** Fails with `data-loss` if the site's data is deleted and the leader never reports it. */
+  async #probe() {
+    if (this.#isClosed || !this.source) return;
+    if ((await isCleared(this.#name).catch(() => false)) && !this.#isClosed) this.#lose(cleared());
+  }
+
   async #probeWhileStalled() {
     if (this.#isProbing) return;
     this.#isProbing = true;
@@ -147,8 +158,8 @@ export class Tabs {
       const last = this.#last;
       await pause(PROBE_MS);
       const [oldest] = this.#asked.keys();
-      const isStalled = !this.#isClosed && this.source && (oldest <= last || !this.#leader);
-      if (isStalled && (await isCleared(this.#name).catch(() => false)) && !this.#isClosed) this.#lose(cleared());
+      // Not awaited: a probe that overlaps the deletion may never finish.
+      if (oldest <= last || !this.#leader) this.#probe();
     }
     this.#isProbing = false;
   }

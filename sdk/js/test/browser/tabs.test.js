@@ -261,6 +261,25 @@ test('tabs whose data the browser deletes', { skip }, async (t) => {
     }
   });
 
+  await t.test('listeners are told though the tab that takes over never gets its database', async () => {
+    const all = [await browser.tab(), await browser.tab(), await browser.tab()];
+    await openIn(all, 'unanswered');
+    for (const tab of all) {
+      await tab.evaluate(() => new Promise((heard) => {
+        db.collection('counts').watch(heard, ({ code }) => (globalThis.told = code));
+        // Neither the takeover nor the first probe gets a response.
+        const { open } = indexedDB;
+        let probes = 0;
+        indexedDB.open = (name, version) => (version || (probes += 1) === 1 ? {} : open.call(indexedDB, name));
+      }).then(() => {}));
+    }
+    await clear();
+    for (const tab of all) {
+      await until('the listener is told', () => tab.evaluate(() => globalThis.told === 'data-loss'));
+      await tab.close();
+    }
+  });
+
   await t.test('a tab that takes over after the deletion founds no other pod', async () => {
     await openIn([first, second], 'founded');
     await clear();
