@@ -218,19 +218,26 @@ function write() {
   return written.then(() => 'written', ({ code }) => code);
 }
 
-test('tabs whose data the browser deletes', { skip }, async (t) => {
+/**
+ * Three tabs, and a function that deletes their site's data. Call it once: if a page opens a
+ * database during a deletion, Chromium can skip IndexedDB in every later deletion.
+ */
+async function deletableSite(t) {
   const browser = await Browser.withProfile(t);
   const tabs = [await browser.tab(), await browser.tab(), await browser.tab()];
-  const [first, second, third] = tabs;
+  const session = await browser.context.newCDPSession(tabs[2]);
+  const { origin } = browser.site;
+  return { tabs, clear: () => session.send('Storage.clearDataForOrigin', { origin, storageTypes: 'all' }) };
+}
+
+test('tabs whose data the browser deletes', { skip }, async (t) => {
   const openIn = async (some, name) => {
     for (const tab of some) await tab.evaluate((given) => open(given), name);
   };
   const count = () => db.collection('counts').get().then((docs) => docs[0]?.data.n ?? 0);
-  const session = await browser.context.newCDPSession(third);
-  const { origin } = browser.site;
-  const clear = () => session.send('Storage.clearDataForOrigin', { origin, storageTypes: 'all' });
 
-  await t.test('tabs from before the deletion fail, and leave a new tab alone', async () => {
+  await t.test('tabs from before the deletion fail, and leave a new tab alone', async (t) => {
+    const { tabs: [first, second, third], clear } = await deletableSite(t);
     await openIn([first, second], 'deleted');
     assert.equal(await first.evaluate(write), 'written');
     await clear();
@@ -242,7 +249,8 @@ test('tabs whose data the browser deletes', { skip }, async (t) => {
     assert.equal(await third.evaluate(write), 'written');
   });
 
-  await t.test('listeners are told, in each tab and also if they come later', async () => {
+  await t.test('listeners are told, in each tab and also if they come later', async (t) => {
+    const { tabs: [first, second], clear } = await deletableSite(t);
     const listen = () => new Promise((heard) => {
       const fail = ({ code }) => heard(told.push(code));
       rhizome.watchStatus(() => {}, fail);
@@ -261,35 +269,33 @@ test('tabs whose data the browser deletes', { skip }, async (t) => {
     }
   });
 
-  await t.test('listeners are told though the tab that takes over never gets its database', async () => {
-    const all = [await browser.tab(), await browser.tab(), await browser.tab()];
+  await t.test('listeners are told though the tab that takes over never gets its database', async (t) => {
+    const { tabs: all, clear } = await deletableSite(t);
     await openIn(all, 'unanswered');
     for (const tab of all) {
       await tab.evaluate(() => new Promise((heard) => {
         db.collection('counts').watch(heard, ({ code }) => (globalThis.told = code));
-        // Neither the takeover nor the first probe gets a response.
+        // A takeover asks for a version, and gets no response.
         const { open } = indexedDB;
-        let probes = 0;
-        indexedDB.open = (name, version) => (version || (probes += 1) === 1 ? {} : open.call(indexedDB, name));
+        indexedDB.open = (name, version) => (version ? {} : open.call(indexedDB, name));
       }).then(() => {}));
     }
     await clear();
     for (const tab of all) {
       await until('the listener is told', () => tab.evaluate(() => globalThis.told === 'data-loss'));
-      await tab.close();
     }
   });
 
-  await t.test('a tab that takes over after the deletion founds no other pod', async () => {
+  await t.test('a tab that takes over after the deletion founds no other pod', async (t) => {
+    const { tabs: [first, second], clear } = await deletableSite(t);
     await openIn([first, second], 'founded');
     await clear();
     await first.close();
     assert.equal(await second.evaluate(write), 'data-loss');
   });
 
-  await t.test('calls that the leading tab never answers fail after the deletion, and only then', async () => {
-    // Pages from before a deletion do not share their locks with later ones.
-    const [leader, follower] = [await browser.tab(), await browser.tab()];
+  await t.test('calls that the leading tab never answers fail after the deletion, and only then', async (t) => {
+    const { tabs: [leader, follower], clear } = await deletableSite(t);
     await openIn([leader, follower], 'stalled');
     // A synchronous request blocks the page until its route is fulfilled.
     const stall = async () => {
@@ -323,8 +329,9 @@ test('tabs whose data the browser deletes', { skip }, async (t) => {
     await leader.close();
   });
 
-  await t.test('a write that closing cuts short is said to be in doubt', async () => {
-    const told = await third.evaluate(async () => {
+  await t.test('a write that closing cuts short is said to be in doubt', async (t) => {
+    const { tabs: [tab] } = await deletableSite(t);
+    const told = await tab.evaluate(async () => {
       await open('doubt');
       const leader = rhizome;
       const { postMessage: post } = BroadcastChannel.prototype;
