@@ -24,7 +24,8 @@ export async function verdict(backend, app, receipt) {
       if (code === 'failed-precondition' && !message.startsWith('write conflicts')) throw unconfirmed('write', message);
       // A pod reopens a space when its member's role changes. One that stops fails the next request.
       const isReopening = code === 'unavailable' && message.startsWith('identity is closed');
-      if (code !== 'deadline-exceeded' && !isReopening) throw error;
+      const isTimeout = code === 'deadline-exceeded' && !message.startsWith('write outcome is unknown');
+      if (!isTimeout && !isReopening) throw error;
     }
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }

@@ -97,6 +97,26 @@ test('closing the pod leaves a write unconfirmed, not rejected', async () => {
   await waiting;
 });
 
+test('a write whose rejection may have been pruned does not resolve', { skip }, async (t) => {
+  const { ana, id } = await hostedTrip(t);
+  const { address, token } = await ana.ask('app.grant', { app: APP, spaces: [id] });
+  const access = await requestAccess({ app: APP, address, token });
+  t.after(() => access.close());
+  const db = (await access.spaces.open(id)).connect(APP);
+  const plain = await db._write('data.set', '"path":"open/plain","fields":{}');
+  const created = await db._write('data.batch', '"ops":[{"op":"create","path":"seats/1","fields":{}}]');
+  await db._committed(created);
+  await ana.ask('snapshot.create', { space: 'Trip' });
+  const isPruned = async () => !(await ana.ask('snapshot.prune', { space: 'Trip' })).needed;
+  await until('the space is pruned', isPruned, { mayReject: true });
+
+  const unknown = { code: 'deadline-exceeded', message: /outcome is unknown/ };
+  await assert.rejects(db._committed(created), unknown);
+  await db._committed(plain);
+  await ana.ask('space.rules.set', { space: 'Trip', app: APP, rules: RULES });
+  await assert.rejects(db._committed(plain), unknown);
+});
+
 test('in a hosted space', { skip }, async (t) => {
   const { ana, host, invite } = await hostedTrip(t);
   const setRole = (member, role) => ana.ask('space.role', { space: 'Trip', member, role });

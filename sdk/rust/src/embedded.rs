@@ -135,12 +135,11 @@ impl Embedded {
             Code::DeadlineExceeded => error,
             _ => Error::undecided(),
         })?;
-        let (index, WriteDone { log, seq, .. }) = (self.handle.index(), &done);
         match self.took_effect(&done, Problem::ABORTED) {
             Err(OutcomeError::Rejected(_)) => return Ok(false),
             checked => checked?,
         }
-        rhizome_request::check_verdict_known(index, log, *seq).map_err(of_pod)?;
+        self.check_verdict_known(&done, true)?;
         Ok(true)
     }
 
@@ -224,7 +223,15 @@ impl Embedded {
                 self.identity()?.reached(done, level, timeout).await.map_err(of_pod)?;
             }
         }
-        Ok(self.took_effect(done, Problem::PRECONDITION)?)
+        self.took_effect(done, Problem::PRECONDITION)?;
+        self.check_verdict_known(done, false)
+    }
+
+    /// Fails if the write may have been rejected, and its history is pruned.
+    fn check_verdict_known(&self, done: &WriteDone, is_conditional: bool) -> Result<(), Error> {
+        let (index, write) = (self.handle.index(), (done.log, done.seq));
+        rhizome_request::check_verdict_known(&self.documents, index, write, is_conditional)
+            .map_err(of_pod)
     }
 
     /// Fails with `problem` if the documents rejected a write.

@@ -19,12 +19,15 @@ pub struct Checked {
     pub body: Vec<u8>,
     /// Its documents, each once.
     pub paths: Vec<DocPath>,
+    /// Whether a concurrent write can invalidate it.
+    is_conditional: bool,
 }
 
 impl Checked {
     /// A batch, and the body that says it.
     pub(crate) fn of(documents: Documents, batch: &Batch, body: Vec<u8>) -> Self {
-        Self { documents, body, paths: write::paths_of(batch) }
+        let is_conditional = write::is_conditional(batch);
+        Self { documents, body, paths: write::paths_of(batch), is_conditional }
     }
 }
 
@@ -109,7 +112,7 @@ impl Replica {
             let event = (done.log, done.seq);
             check_outcome(&write.documents, &self.index, event, Problem::ABORTED)?;
             let reached = write::reached(self.engine.replica(), event);
-            Ok(write::response(&write.paths, &done, false, reached))
+            Ok(write::response(&write.paths, &done, write.is_conditional, reached))
         };
         writes.iter().zip(tickets).map(answer).collect()
     }

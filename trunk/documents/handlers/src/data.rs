@@ -150,7 +150,7 @@ pub(crate) async fn wait(
 ) -> Result<WaitAnswer, ApiError> {
     let is_named = request.app.is_some();
     let app = rhizome_request::app(request.app)?;
-    let write @ (log, seq) = receipt::read(&request.receipt)?;
+    let write @ (log, _) = receipt::read(&request.receipt)?;
     let mut replica = context.replica()?;
     // The owner may have selected another identity since the write.
     if replica.look(move |replica, _| replica.held(&log) == 0).await? {
@@ -174,9 +174,9 @@ pub(crate) async fn wait(
         return Err(rhizome_request::write_conflict(Problem::PRECONDITION, "it was rejected"));
     }
     outcome?;
-    if receipt::is_of_transaction(&request.receipt) {
-        rhizome_request::check_verdict_known(replica.index(), &log, seq)?;
-    }
+    let (documents, is_conditional) =
+        (replica.documents(&app), receipt::is_conditional(&request.receipt));
+    rhizome_request::check_verdict_known(&documents, replica.index(), write, is_conditional)?;
     Ok(WaitAnswer { level: request.level })
 }
 

@@ -6,7 +6,7 @@ use crate::space::race;
 use crate::{files, receipt, scrub};
 use rhizome_api::data::{Read, WriteAnswer};
 use rhizome_api::{ApiError, Durability, Problem};
-use rhizome_doc::{Batch, BatchError, Mutation, READS_MAX, Terms};
+use rhizome_doc::{Batch, BatchError, Mutation, Op, READS_MAX, Terms};
 use rhizome_log::{EventId, LogId, Overlay, Position};
 use rhizome_replica::Replica;
 use rhizome_request::{
@@ -139,23 +139,27 @@ pub async fn confirm(
     wait: Wait,
 ) -> Result<WriteAnswer, ApiError> {
     replica.unblock_pipeline();
-    let (write, is_transaction) = ((done.log, done.seq), batch.terms.is_some());
+    let (write, is_conditional) = ((done.log, done.seq), is_conditional(batch));
     took_effect(replica, app, write, Problem::ABORTED)?;
     let reached = if wait.level == Durability::Local {
         // The write is saved, even if the replica closes right now.
         replica.look(move |replica, _| reached(replica, write)).await.unwrap_or_default()
     } else {
         let reached = replica.replicated(write, wait).await;
-        let reached = reached.map_err(|error| error.receipt(receipt::of(&done, is_transaction)))?;
-        if is_transaction {
-            took_effect(replica, app, write, Problem::ABORTED)?;
-            check_verdict_known(replica.index(), &done.log, done.seq)?;
-        } else {
-            took_effect(replica, app, write, Problem::PRECONDITION)?;
-        }
+        let reached = reached.map_err(|error| error.receipt(receipt::of(&done, is_conditional)))?;
+        let problem = if batch.terms.is_some() { Problem::ABORTED } else { Problem::PRECONDITION };
+        took_effect(replica, app, write, problem)?;
+        check_verdict_known(&replica.documents(app), replica.index(), write, is_conditional)?;
         reached
     };
-    Ok(response(&paths_of(batch), &done, is_transaction, reached))
+    Ok(response(&paths_of(batch), &done, is_conditional, reached))
+}
+
+/// Whether a concurrent write can invalidate the batch.
+#[must_use]
+pub fn is_conditional(batch: &Batch) -> bool {
+    let has_precondition = |it: &Mutation| it.exists.is_some() || matches!(it.op, Op::Update(_));
+    batch.terms.is_some() || batch.ops.iter().any(has_precondition)
 }
 
 /// Waits for a durability level, or fails as soon as the write's author is cut off.
@@ -204,11 +208,11 @@ pub fn paths_of(batch: &Batch) -> Vec<DocPath> {
 pub fn response(
     paths: &[DocPath],
     done: &WriteDone,
-    is_transaction: bool,
+    is_conditional: bool,
     Reached { durability, copies }: Reached,
 ) -> WriteAnswer {
     let paths = paths.iter().map(|path| path.as_str().to_owned()).collect();
-    let (event, receipt) = (done.id.to_string(), receipt::of(done, is_transaction));
+    let (event, receipt) = (done.id.to_string(), receipt::of(done, is_conditional));
     WriteAnswer { paths, event, durability, copies, receipt }
 }
 

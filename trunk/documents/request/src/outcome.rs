@@ -24,7 +24,7 @@ impl From<OutcomeError> for ApiError {
 }
 
 /// Checks that the write at `seq` of `log` has not been rejected. Pruning drops rejections, so a
-/// committed transaction also needs [`crate::check_verdict_known`].
+/// committed write also needs [`crate::check_verdict_known`].
 ///
 /// # Errors
 ///
