@@ -114,7 +114,7 @@ impl Versions<'_> {
     }
 
     /// Whether a field index answers `query`. If none does, this starts to build one.
-    fn is_indexed(self, query: &Query) -> Result<bool, ApiError> {
+    pub(super) fn is_indexed(self, query: &Query) -> Result<bool, ApiError> {
         let (replica, documents) = (self.replica(), self.replica().documents(APP));
         let plan = replica.blocking(|| replica.prepare_query(&documents, query).map(|it| it.1));
         Ok(plan.map_err(|error| api_error::query(&error))?.is_indexed())

@@ -245,12 +245,21 @@ impl<'a> Versions<'a> {
     fn by_path(self, only_current: bool) -> Result<Query, ApiError> {
         // No release writes a greater `until`, but such a version would be current too.
         let greater = Query { limit: Some(1), ..self.by_until(Operator::Greater)? };
-        if only_current && self.query(&greater)?.0.is_empty() {
-            return self.by_until(Operator::Equal);
-        }
         let order = [rhizome_request::field("path")?, FieldPath::document_id()];
         let order = order.map(|field| (field, Direction::Ascending)).into();
-        Ok(Query { order, ..Query::of(self.folder.versions()) })
+        let all = Query { order, ..Query::of(self.folder.versions()) };
+        // The index of an earlier release serves until the one with `until` is built.
+        let has_path_index = || {
+            let plan = || self.replica.documents(APP).plan(self.replica.index(), &all);
+            self.replica.blocking(plan).is_ok_and(|plan| plan.is_indexed())
+        };
+        if only_current
+            && (self.is_indexed(&greater)? || !has_path_index())
+            && self.query(&greater)?.0.is_empty()
+        {
+            return self.by_until(Operator::Equal);
+        }
+        Ok(all)
     }
 
     /// The results of a query, and whether a field index answered it.
