@@ -86,6 +86,15 @@ impl Peers {
         self.offer(members, releases, io, device, &held)
     }
 
+    /// Forgets that a peer announced these sets on this connection, so that they can be offered.
+    pub(crate) fn doubt_kept(&mut self, device: &DeviceId, sets: &[Cid]) {
+        if let Some(peer) = self.peers.get_mut(device) {
+            for set in sets {
+                peer.kept.remove(set);
+            }
+        }
+    }
+
     /// Queues these sets ahead of the waiting ones, and offers as many as the limits allow.
     pub(crate) fn offer(
         &mut self,

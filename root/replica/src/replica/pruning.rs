@@ -8,7 +8,6 @@ use crate::collection::Summary;
 use crate::collection::exchange::release_key;
 use crate::collection::garbage::{can_restore_from, exclusive_blocks};
 use crate::collection::survivors::known_file_set;
-use crate::pins::remote::learn_sets;
 use crate::pins::stored_manifests;
 use crate::replica::complete::News;
 use crate::rows::{self, EntryRow, space};
@@ -208,11 +207,8 @@ impl Replica {
         }
         for device in self.peers.greeted() {
             self.releases.announce_releases(&self.members, &self.peers, device, io.effects);
-            // The release dropped the acknowledgements, and a peer does not repeat them.
-            let kept = self.peers.get(&device).map(|peer| &peer.kept);
-            let still_kept = sets.iter().filter(|set| kept.is_some_and(|kept| kept.contains(set)));
-            let still_kept: Vec<Cid> = still_kept.copied().collect();
-            learn_sets(&self.keys, &self.members, &self.releases, io, device, &still_kept)?;
+            // The peer may have deleted them meanwhile, so it must acknowledge them again.
+            self.peers.doubt_kept(&device, &sets);
             self.peers.offer(&self.members, &self.releases, io, device, &sets)?;
         }
         // A checkpoint that was declined may be acceptable now.
