@@ -43,8 +43,9 @@ impl Session {
         loop {
             match inbox.find(|it| Some(it).filter(is_opening)).await? {
                 Message::Hello(hello) => return Ok(Self { hello, inbox, outbox }),
-                // The host proposes to compare digests. This response makes it list its sets.
-                _ => outbox.send(&Message::Seals { seals: Vec::new() }).await?,
+                // The host proposes to compare digests. Any other message makes it list its sets,
+                // and a full host still accepts this one.
+                _ => outbox.send(&Message::Kept { pins: Vec::new() }).await?,
             }
         }
     }
