@@ -52,7 +52,7 @@ pub struct IdentityMeta {
     /// From which incarnation on it writes its logs, since it turned out to be a copy.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub first_incarnation: Option<u32>,
-    /// When all that lies on the disk was checked last.
+    /// When the journal last passed an integrity check; 0 while damage is unrepaired.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub checked_ms: Option<u64>,
     /// How much its hosts keep, by device id, where there is a limit.

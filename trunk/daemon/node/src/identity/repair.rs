@@ -209,6 +209,12 @@ fn is_journal_due(identity: &Identity) -> bool {
     }
 }
 
+/// Marks the store as damaged until a repair succeeds, also across restarts.
+pub(super) fn note_damage(identity: &Identity) {
+    identity.set_damaged(true);
+    note_check(identity, NEVER_WHOLE_MS);
+}
+
 fn note_check(identity: &Identity, now_ms: u64) {
     if let Err(error) = identity.home.change_meta(|meta| meta.checked_ms = Some(now_ms)) {
         tracing::warn!(%error, "cannot save the time of the integrity check");

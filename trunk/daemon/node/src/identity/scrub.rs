@@ -7,7 +7,7 @@ mod cursor;
 mod evicted;
 
 use crate::api_error;
-use crate::identity::{Identity, packs};
+use crate::identity::{Identity, packs, repair};
 use cursor::{Cursor, PackSizes};
 use rhizome_api::ApiError;
 use rhizome_home::blocking::block_in_place;
@@ -56,8 +56,8 @@ pub(super) async fn finds_damage(weak: &Weak<Identity>, now_ms: u64) -> Result<b
     Ok(false)
 }
 
-/// Returns whether a pack lacks a block. One that cannot be read is passed over with an error, so
-/// that it does not keep the others from being checked.
+/// Returns whether a pack lacks a block or cannot be read, which is recorded before the cursor
+/// passes it. On a host, a read error may be the bucket's, so it is returned instead.
 fn read_group(
     identity: &Identity,
     cursor: &mut Cursor,
@@ -65,10 +65,23 @@ fn read_group(
 ) -> Result<bool, ApiError> {
     let (selected, mut last) = (|pack: u32| group.iter().any(|it| it.0 == pack), None);
     let lost = packs::lost(identity, &selected, &mut |pack| last = Some(pack), &mut |_, _| {});
+    let is_damaged = match (&lost, last) {
+        (Ok(lost), _) => !lost.is_empty(),
+        (Err(_), None) => false,
+        (Err(_), Some(_)) if !identity.hosted => true,
+        // The error discarded the results for the packs before the failed one.
+        (Err(_), Some(failed)) => {
+            let earlier = |pack| pack < failed && selected(pack);
+            !packs::lost(identity, &earlier, &mut |_| {}, &mut |_, _| {})?.is_empty()
+        }
+    };
+    if is_damaged {
+        repair::note_damage(identity);
+    }
     let is_passed = |it: &&(u32, u64)| lost.is_ok() || Some(it.0) <= last;
     group.iter().filter(is_passed).for_each(|(pack, bytes)| cursor.advance(*pack, *bytes));
     cursor.save(&identity.home);
-    Ok(!lost?.is_empty())
+    if is_damaged { Ok(true) } else { lost.map(|_| false) }
 }
 
 /// A new cursor counts from the last check of the journal.

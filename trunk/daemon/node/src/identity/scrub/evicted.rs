@@ -19,6 +19,8 @@ const SAMPLE_BLOCKS: usize = 8;
 /// A block that a host lacks counts as corrupt there. Status then reports its file, and a synced
 /// directory that has the file restores the block.
 pub(super) async fn sample(identity: &Identity) -> Result<(), ApiError> {
+    // The connection that started the scrub may be only the first of several.
+    identity.connections().settled().await;
     let facts = Facts::of(identity).await?;
     let hosts =
         Vec::from_iter(facts.others().filter(|it| !it.trusted && facts.is_connected(&it.id)));
