@@ -211,7 +211,7 @@ impl SpacePlatform for BrowserSpaces {
             let note = json!({ "name": name, "text": text.unwrap_or_default() });
             self.request("writeNote", of.id(), note).await?;
             self.copy(of.id(), |copy| copy.notes = None);
-            self.prepare(of).await
+            self.prepare(of, &mut None).await
         })
     }
 
@@ -409,7 +409,7 @@ impl SpacePlatform for BrowserSpaces {
         Box::pin(async { drop(self.request("offline", replica.id(), Json::Null).await) })
     }
 
-    fn prepare<'a>(&'a self, of: &'a Membership) -> Pending<'a, ()> {
+    fn prepare<'a>(&'a self, of: &'a Membership, _: &'a mut Option<DeviceKeys>) -> Pending<'a, ()> {
         Box::pin(async {
             if self.copy(of.id(), |copy| copy.notes.is_some()) {
                 return Ok(());

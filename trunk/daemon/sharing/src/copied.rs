@@ -11,7 +11,10 @@ use rhizome_space::Device;
 impl Membership {
     /// Enrolls new keys if the space's key belongs to the original. This must precede any
     /// reconciliation, which would register that key as this device's.
-    pub(crate) async fn replace_copied_key(&self) -> Result<(), ApiError> {
+    pub(crate) async fn replace_copied_key(
+        &self,
+        candidate: &mut Option<DeviceKeys>,
+    ) -> Result<(), ApiError> {
         let me = self.identity.handle.device();
         let Some(original) = CopyRecord::of(&self.identity.home).original().filter(|it| *it != me)
         else {
@@ -23,6 +26,8 @@ impl Membership {
             return Ok(());
         }
         let kind = person(&*self.identity).await?.kind;
-        self.enroll(&entry, Device { keys: DeviceKeys::from_bytes(&clock::random()), kind }).await
+        let keys =
+            candidate.get_or_insert_with(|| DeviceKeys::from_bytes(&clock::random())).clone();
+        self.enroll_candidate(&entry, Device { keys, kind }, candidate).await
     }
 }

@@ -290,11 +290,15 @@ impl SpacePlatform for Pod {
         self.local(of).check_folder()
     }
 
-    fn prepare<'a>(&'a self, of: &'a space::Membership) -> Pending<'a, ()> {
-        Box::pin(async {
+    fn prepare<'a>(
+        &'a self,
+        of: &'a space::Membership,
+        candidate: &'a mut Option<DeviceKeys>,
+    ) -> Pending<'a, ()> {
+        Box::pin(async move {
             let membership = self.local(of);
             membership.discard_unfinished_restore()?;
-            membership.replace_copied_key().await
+            membership.replace_copied_key(candidate).await
         })
     }
 

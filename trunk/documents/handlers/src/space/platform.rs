@@ -227,8 +227,13 @@ pub trait SpacePlatform: Send + Sync {
         Ok(())
     }
 
-    /// Prepares the storage of a space for a reconciliation.
-    fn prepare<'a>(&'a self, _of: &'a Membership) -> Pending<'a, ()> {
+    /// Prepares the storage of a space for a reconciliation. `candidate` keeps new device keys
+    /// between attempts to enroll them.
+    fn prepare<'a>(
+        &'a self,
+        _of: &'a Membership,
+        _candidate: &'a mut Option<DeviceKeys>,
+    ) -> Pending<'a, ()> {
         done()
     }
 

@@ -56,7 +56,7 @@ impl Membership {
 
     async fn run_steps(&self, candidate: &mut Option<DeviceKeys>) -> Result<(), ApiError> {
         let platform = self.platform();
-        platform.prepare(self).await?;
+        platform.prepare(self, candidate).await?;
         if platform.profile().is_page {
             self.read_newer_log().await?;
         }
@@ -90,11 +90,8 @@ impl Membership {
                         true => candidate.get_or_insert_with(|| platform.new_device_keys()).clone(),
                         false => platform.device_keys(&*self.opened().await?)?,
                     };
-                    let enrolled = self.enroll(&entry, Device { keys, kind: person.kind }).await;
-                    // A precondition fails if these keys were enrolled and have been cut off since.
-                    if enrolled.as_ref().err().is_none_or(|it| it.id == Problem::PRECONDITION.id) {
-                        *candidate = None;
-                    }
+                    let device = Device { keys, kind: person.kind };
+                    let enrolled = self.enroll_candidate(&entry, device, candidate).await;
                     let is_full = enrolled == Err(error::rule(SpaceRule::TooManyDevices));
                     if !(is_full && self.evict(&person, &entry).await?) {
                         enrolled?;
@@ -136,6 +133,25 @@ impl Membership {
             plan(&person, &entry, Some((it.control().state(), it.device())), tick)
         });
         step.await
+    }
+
+    /// Like [`Self::enroll`], and clears `candidate` unless a retry must use the same keys.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the voter is unreachable or refuses, or the replica cannot be installed.
+    pub async fn enroll_candidate(
+        &self,
+        entry: &Entry,
+        device: Device,
+        candidate: &mut Option<DeviceKeys>,
+    ) -> Result<(), ApiError> {
+        let enrolled = self.enroll(entry, device).await;
+        // A precondition fails if these keys were enrolled and have been cut off since.
+        if enrolled.as_ref().err().is_none_or(|it| it.id == Problem::PRECONDITION.id) {
+            *candidate = None;
+        }
+        enrolled
     }
 
     /// Has the voter admit `device`, installs its replica, and waits briefly for the documents.
