@@ -16,6 +16,10 @@ use std::sync::Arc;
 
 /// Connects to the addresses of `former`. Returns once the host there is a member, or has gone.
 pub(super) async fn meet(node: Node, identity: Arc<Identity>, former: DeviceId) -> Option<()> {
+    // Such a device would download a checkpoint from the host, whose key is not verified yet.
+    if identity.handle.look(|it, _| it.is_before_first_sync()).await.ok()? {
+        return None;
+    }
     let facts = Facts::of(&identity).await.ok()?;
     let member = facts.members.get(&former).filter(|it| !it.trusted && !identity.is_space())?;
     // A second connection to a host would replace the first.
