@@ -11,12 +11,12 @@ use serde_json::json;
 use std::path::PathBuf;
 
 /// Versions of one 64 kB document: 6 MB of history, and a small checkpoint.
-const VERSIONS: u64 = 96;
+pub const VERSIONS: u64 = 96;
 
 /// The checkpoint takes a fraction of a second at this rate, and the history twenty seconds.
 const SLOW_BYTES_PER_SECOND: u32 = 300_000;
 
-async fn write_history(laptop: &Node) {
+pub async fn write_history(laptop: &Node) {
     for n in 0..VERSIONS {
         let noise = BASE64.encode(&random::<48_000>());
         laptop.commit("notes/long", json!({ "n": n, "noise": noise })).await;
@@ -25,7 +25,7 @@ async fn write_history(laptop: &Node) {
 }
 
 /// The number of versions that a device lists.
-async fn versions(node: &Node) -> u64 {
+pub async fn versions(node: &Node) -> u64 {
     let request =
         HistoryRequest { path: "notes/long".into(), limit: Some(1_000), ..Default::default() };
     node.ask::<DataHistory>(&request).await.entries.len() as u64
@@ -49,7 +49,7 @@ async fn ends_backfill(node: &Node, expected_versions: u64) {
 }
 
 /// Links the phone while all connections are slow. It has the documents, but not their history.
-async fn link_slowly(laptop: &Node, phone: &Node, others: &[&Node]) {
+pub async fn link_slowly(laptop: &Node, phone: &Node, others: &[&Node]) {
     [laptop, phone].iter().chain(others).for_each(|it| it.cable.rate(SLOW_BYTES_PER_SECOND));
     let joined = link(laptop, phone, DeviceKind::Phone).await;
     assert!(!joined.incomplete && joined.history_pending);

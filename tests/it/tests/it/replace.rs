@@ -2,6 +2,7 @@
 
 mod copies;
 mod hosts;
+mod losses;
 
 use crate::spaces::{admit, attempt, empty, eventually, reads, refused, run, trip, write};
 use crate::support::{

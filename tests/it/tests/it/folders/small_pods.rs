@@ -3,7 +3,7 @@
 use super::cache::{evicts_all, hosted, noise};
 use super::harness::{Device, Dir, FOLDER, Tree, unsynced_pair};
 use crate::spaces::backups::{path, words};
-use crate::spaces::{eventually, run};
+use crate::spaces::{eventually, refused, run};
 use crate::support::{PATIENCE, SmallDisk, World, add_peer, link, skip, until};
 use rhizome_api::DeviceKind;
 use serde_json::{Value as Json, json};
@@ -135,6 +135,24 @@ async fn a_library_and_a_file_larger_than_the_pods_sync_and_are_pinned_and_resto
         Some(_) => syncs_and_restores(256, &library(600 * MIB, 125, 520)).await,
         None => syncs_and_restores(80, &library(84 * MIB, 6, 60)).await,
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_file_in_only_one_directory_stops_the_replacement_of_its_pod() {
+    let (world, library) = (World::new(), library(84 * MIB, 0, 0));
+    let Some(laptop) = small_pod(&world, "laptop", 80).await else { return };
+    let Some(desk) = small_pod(&world, "desk", 80).await else { return };
+    laptop.create("Ana", DeviceKind::Laptop).await;
+    link(&laptop, &desk, DeviceKind::Desktop).await;
+    write(&laptop.files, &library, 1);
+    laptop.add(&[]);
+    let (plan, loss) = ("device replace laptop --dry-run", "only a directory on laptop");
+    eventually(&desk, plan, |it| it["losses"].to_string().contains(loss)).await;
+    refused(&desk, &format!("device replace laptop {}", words(&world, &laptop).await), 6, loss);
+
+    desk.join(&[]).await;
+    has(&desk.files, &library, 1).await;
+    eventually(&desk, plan, |it| it["losses"] == json!([])).await;
 }
 
 /// Overwrites every file with other bytes of the same size, and returns the time before that.

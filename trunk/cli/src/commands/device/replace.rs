@@ -95,7 +95,7 @@ impl ReplaceFlags {
         Ok(Consent(ReplaceRequest {
             device: plan.device.id,
             words,
-            accept_risks: context.yes || !plan.risks.is_empty(),
+            accept_risks: !plan.risks.is_empty(),
             force: self.force,
             ..ReplaceRequest::default()
         }))

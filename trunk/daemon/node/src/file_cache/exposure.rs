@@ -2,6 +2,7 @@
 //! caller to add.
 
 use super::arrivals::expects_sets;
+use super::directory_only::listed_by;
 use super::repairs::{Corruption, corrupt_peers, is_stored};
 use super::version_search::VersionSearch;
 use super::{Derived, FileScans, Holders, Placement, directory_only, present_files};
@@ -290,7 +291,7 @@ pub fn are_overwritten(
     facts: &Facts,
     roots: &BTreeSet<Cid>,
 ) -> Result<bool, ApiError> {
-    let directory_only = super::directory_only::listed_by(identity, facts.me, roots, |_| true)?;
+    let directory_only = listed_by(identity, facts.me, roots, |_| true)?;
     let deleted = super::references::only_in_deleted_folders(identity, roots)?;
     Ok(roots.iter().all(|root| directory_only.contains_key(root) || deleted.contains(root))
         && count_current(identity, roots)? == 0)
@@ -355,6 +356,29 @@ pub fn each_lacking(
             visit(version);
         }
     })
+}
+
+/// Counts the files that no device stores and only the directories of `authors` have. Old versions
+/// do not count, because a directory has overwritten them. It blocks.
+///
+/// # Errors
+///
+/// Fails if the index is unreadable.
+pub fn count_only_in_directories(
+    identity: &Identity,
+    facts: &Facts,
+    authors: &[DeviceId],
+) -> Result<u64, ApiError> {
+    let mut roots: BTreeSet<Cid> = missing(identity, facts)?.1.into_keys().collect();
+    let stays = |id: DeviceId| !authors.contains(&id) && facts.others().any(|it| it.id == id);
+    let theirs = listed_by(identity, facts.me, &roots, |id| authors.contains(&id))?;
+    let elsewhere = listed_by(identity, facts.me, &roots, stays)?;
+    roots.retain(|root| theirs.contains_key(root) && !elsewhere.contains_key(root));
+    if roots.is_empty() {
+        return Ok(0);
+    }
+    let here = present_files(identity, &Vec::from_iter(roots.iter().copied()));
+    count_current(identity, &(&roots - &here))
 }
 
 fn scans(identity: &Identity) -> &FileScans {

@@ -56,7 +56,8 @@ pub async fn is_admin(identity: &Identity, device: DeviceId) -> Result<bool, Api
     Ok(look.await?)
 }
 
-/// Makes `device` an admin, signed by the recovery kit or else by this device.
+/// Makes `device` an admin, signed by the recovery kit or else by this device. The promotion is
+/// tentative until [`is_confirmed`].
 ///
 /// # Errors
 ///
@@ -76,6 +77,16 @@ pub async fn promote(
         true => Ok(()),
         false => Err(ApiError::new(Problem::ABORTED, "a concurrent change overrode the promotion")),
     }
+}
+
+/// Waits briefly until the voters have confirmed that `device` is an admin, and returns whether
+/// they have. Until then, a concurrent control record can override the promotion.
+pub async fn is_confirmed(identity: &Identity, device: DeviceId) -> bool {
+    let is_committed =
+        move |it: &Replica| it.control().committed_state().may(&device, Capability::Admin);
+    let waited =
+        tokio::time::timeout(Timing::get().lost_voter, identity.handle.until(is_committed));
+    matches!(waited.await, Ok(Ok(())))
 }
 
 /// The record with the device's next certificate. `None` if it is an admin already.

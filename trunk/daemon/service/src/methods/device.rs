@@ -114,6 +114,11 @@ pub async fn promote(caller: &Caller, request: PromoteRequest) -> Result<Empty, 
     let (identity, kit) = (caller.identity()?, parse_kit(&request.words)?);
     admins::promote(&identity, identity.handle.device(), Some(kit)).await?;
     plan_voters(&identity).await;
+    if !admins::is_confirmed(&identity, identity.handle.device()).await {
+        let message = "the promotion is saved, but not confirmed yet";
+        let hint = "repeat rhizome device promote once rhizome status shows the voters online";
+        return Err(ApiError::new(Problem::NOT_CONFIRMED, message).hint(hint));
+    }
     Ok(Empty {})
 }
 

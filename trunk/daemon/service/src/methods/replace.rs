@@ -132,7 +132,7 @@ fn check_consent(request: &ReplaceRequest, plan: &ReplaceAnswer) -> Result<(), A
         return refused(Problem::PRECONDITION, "data may exist only there", &plan.losses, hint);
     }
     if !plan.risks.is_empty() && !request.accept_risks {
-        let hint = "bring it online, or add --yes";
+        let hint = "bring it online, or repeat the command to review and accept that risk";
         return refused(Problem::PRECONDITION, "it may have unsent data", &plan.risks, hint);
     }
     Ok(())
@@ -165,9 +165,14 @@ impl Replacement {
         plan_voters(&identity).await;
         if let Some(new) = &self.successor {
             let kit = words.map(parse_kit).transpose()?;
+            let remedy = format!("rhizome device promote on {}", new.name);
             if let Err(error) = admins::promote(&identity, new.id, kit).await {
-                let remedy = format!("rhizome device promote on {}", new.name);
                 answer.unfinished.push(failed(&error, &remedy));
+            } else if !admins::is_confirmed(&identity, new.id).await {
+                answer.cautions.push(format!(
+                    "the successor's admin role is not confirmed yet; if it cannot link devices \
+                     later, run {remedy}"
+                ));
             }
         }
         for space in self.exposure.spaces() {

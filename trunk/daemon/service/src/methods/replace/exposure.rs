@@ -2,15 +2,16 @@
 
 use crate::methods::peer::stays_on;
 use crate::methods::status::counted;
-use rhizome_api::ApiError;
 use rhizome_api::holding::SPACE;
-use rhizome_identity::{DeviceId, Role};
-use rhizome_node::file_cache::{count_missing_current, last_copies};
+use rhizome_api::{ApiError, DeviceKind};
+use rhizome_identity::{DeviceId, IdentityId, Role};
+use rhizome_node::file_cache::{count_missing, count_only_in_directories, last_copies};
 use rhizome_node::holdings::{Copies, Holding};
 use rhizome_node::identity::facts::{Facts, Member};
 use rhizome_node::timing::Timing;
 use rhizome_node::{Identity, Node, checkpoint_sync};
 use rhizome_sharing::SpaceLoss;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::task::block_in_place;
@@ -27,6 +28,8 @@ pub(super) struct Exposure {
     spaces: Vec<Space>,
     /// How many of the losses the old device is sending.
     arriving: u64,
+    /// The replicas in which the old device is connected.
+    connected: BTreeSet<IdentityId>,
 }
 
 /// A space whose changes the old device confirms.
@@ -56,9 +59,6 @@ impl Exposure {
                 ),
             });
         }
-        if checkpoint_sync::progress(identity).is_some() {
-            all.cautions.push("this device is still downloading older versions".to_owned());
-        }
         for holding in node.holdings(identity).await {
             if holding.kind() == SPACE {
                 Box::pin(all.examine_space(node, identity, &holding, (old, is_connected))).await?;
@@ -69,19 +69,29 @@ impl Exposure {
         Ok(all)
     }
 
-    /// Like [`Self::of`], but first waits for the data that the old device is sending.
+    /// Like [`Self::of`], but first waits for the data that the old device is sending. If it
+    /// disconnects meanwhile and does not return, the losses known until then still count.
     pub(super) async fn after_sync(
         node: &Node,
         identity: &Arc<Identity>,
         old: &Member,
     ) -> Result<Self, ApiError> {
-        let (mut before, mut progressed) = (0, Instant::now());
+        let (mut kept, mut progressed) = (Self::default(), Instant::now());
         loop {
-            let now = Self::of(node, identity, old).await?;
-            if now.arriving != before {
-                (before, progressed) = (now.arriving, Instant::now());
+            let mut now = Self::of(node, identity, old).await?;
+            let is_interrupted = !kept.connected.is_subset(&now.connected);
+            if !is_interrupted && now.arriving != kept.arriving {
+                progressed = Instant::now();
             }
-            if now.arriving == 0 || identity.inflow.silence(progressed) > Timing::get().stall {
+            let has_stalled = identity.inflow.silence(progressed) > Timing::get().stall;
+            if !is_interrupted {
+                if now.arriving == 0 || has_stalled {
+                    return Ok(now);
+                }
+                kept = now;
+            } else if has_stalled {
+                kept.losses.retain(|loss| !now.losses.contains(loss));
+                now.losses.append(&mut kept.losses);
                 return Ok(now);
             }
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -164,19 +174,46 @@ impl Exposure {
         let is_connected = keys.iter().any(|key| facts.is_greeted(key));
         let peers = facts.status.ready_peers().filter(|peer| keys.contains(&peer.device));
         let changes = peers.map(|peer| peer.ahead).fold(0, u64::saturating_add);
-        let files = block_in_place(|| count_missing_current(replica, &facts))?;
+        let files = block_in_place(|| count_missing(replica, &facts))?;
         for (count, noun) in [(changes, "change"), (files, "file")] {
             if count > 0 {
                 self.losses.push(format!("this device lacks {} of {label}", counted(count, noun)));
             }
         }
+        let history = self.examine_history(replica, &facts, label, keys);
         if is_connected {
-            self.arriving = self.arriving.saturating_add(changes).saturating_add(files);
+            self.connected.insert(replica.id());
+            self.arriving =
+                [changes, files, history].into_iter().fold(self.arriving, u64::saturating_add);
+        }
+        if let count @ 1.. = block_in_place(|| count_only_in_directories(replica, &facts, keys))? {
+            self.losses.push(format!(
+                "only a directory on {name} is known to have {} of {label}; join that folder here",
+                counted(count, "file")
+            ));
         }
         for key in keys {
             let only = last_copies(replica, *key).await?;
             self.losses.extend(only.map(|it| format!("only {name} is known to store {it}")));
         }
         Ok(is_connected)
+    }
+
+    /// Notes a pending history download. Returns how many changes only the old device can send.
+    fn examine_history(
+        &mut self,
+        replica: &Identity,
+        facts: &Facts,
+        label: &str,
+        keys: &[DeviceId],
+    ) -> u64 {
+        let Some((done, total)) = checkpoint_sync::progress(replica) else { return 0 };
+        let pending = format!("this device is still downloading older versions of {label}");
+        if facts.others().any(|it| it.kind != DeviceKind::Browser && !keys.contains(&it.id)) {
+            self.cautions.push(pending);
+            return 0;
+        }
+        self.losses.push(pending);
+        total.saturating_sub(done).max(1)
     }
 }
