@@ -2,11 +2,11 @@
 
 use crate::envelope::{CHUNK_BYTES, OVERHEAD_BYTES, STORED_CHUNK_BYTES, chunk_key};
 use crate::manifest::{Extent, Manifest};
-use crate::{PackCache, Volume};
+use crate::{PackCache, Volume, lock};
 use std::collections::BTreeSet;
 use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 /// An object counts as lost only if this many responses in a row say so.
 const LOSS_CONFIRMATIONS: usize = 2;
@@ -15,6 +15,15 @@ pub(crate) struct Chunks {
     volume: Arc<Volume>,
     cache: Arc<PackCache>,
     folder: PathBuf,
+    current: Mutex<Option<PartlyRead>>,
+}
+
+/// The download in which an uncached read ended. It serves only the read that continues there, so
+/// it cannot hide a loss from a later check.
+struct PartlyRead {
+    name: String,
+    next_offset: usize,
+    plain: Option<Vec<u8>>,
 }
 
 impl Chunks {
@@ -27,7 +36,7 @@ impl Chunks {
     ) -> Self {
         let live: BTreeSet<&str> = files.packs().map(String::as_str).collect();
         cache.retain(&folder, &|file| file.split_once('.').is_some_and(|it| live.contains(it.0)));
-        Self { volume, cache, folder }
+        Self { volume, cache, folder, current: Mutex::default() }
     }
 
     /// Uploads a chunked object. It is cached too, because other devices soon ask for it.
@@ -52,16 +61,39 @@ impl Chunks {
         while done < buffer.len() {
             let (index, skip) = ((offset + done) / CHUNK_BYTES, (offset + done) % CHUNK_BYTES);
             let count = (buffer.len() - done).min(CHUNK_BYTES - skip);
-            let target = &mut buffer[done..done + count];
-            match self.chunk(extent, index)? {
-                Some(chunk) => {
-                    let part = chunk.get(skip..skip + count);
-                    target.copy_from_slice(part.ok_or_else(|| too_short(extent))?);
-                }
-                // The store finds the blocks corrupt, and gets them from the tenant's devices.
-                None => target.fill(0),
-            }
+            let chunk = self.chunk(extent, index)?;
+            let plain = chunk.as_deref().map(Vec::as_slice);
+            copy_part(extent, plain, skip, &mut buffer[done..done + count])?;
             done += count;
+        }
+        Ok(())
+    }
+
+    /// Like [`Self::read`], but neither reads nor fills the cache.
+    pub(crate) fn read_stored(
+        &self,
+        extent: &Extent,
+        offset: usize,
+        buffer: &mut [u8],
+    ) -> io::Result<()> {
+        let (name, len) = (extent.pack().expect("inline extents are in memory"), extent.len());
+        let unit = if matches!(extent, Extent::Chunks(..)) { CHUNK_BYTES } else { len as usize };
+        let current = lock(&self.current).take();
+        let mut current = current.filter(|it| it.name == *name && it.next_offset == offset);
+        let mut done = 0;
+        while done < buffer.len() {
+            let (index, skip) = ((offset + done) / unit, (offset + done) % unit);
+            let count = (buffer.len() - done).min(unit - skip);
+            let plain = match current.take() {
+                Some(current) => current.plain,
+                None => self.download(extent, index, false)?,
+            };
+            copy_part(extent, plain.as_deref(), skip, &mut buffer[done..done + count])?;
+            done += count;
+            let next_offset = offset + done;
+            if skip + count < unit && next_offset < len as usize {
+                *lock(&self.current) = Some(PartlyRead { name: name.clone(), next_offset, plain });
+            }
         }
         Ok(())
     }
@@ -80,15 +112,26 @@ impl Chunks {
                 Err(_) => self.cache.remove(&path),
             }
         }
+        let Some(mut plain) = self.download(extent, index, true)? else { return Ok(None) };
+        if !matches!(extent, Extent::Chunks(..)) {
+            plain = plain.chunks(CHUNK_BYTES).nth(index).ok_or_else(|| too_short(extent))?.to_vec();
+        }
+        Ok(Some(self.cache.remember(path, plain)))
+    }
+
+    /// Downloads a chunk, or the whole of an object of version 1. `None` as for [`Self::chunk`].
+    fn download(&self, extent: &Extent, index: usize, caches: bool) -> io::Result<Option<Vec<u8>>> {
+        let name = extent.pack().expect("inline extents are in memory");
         for _ in 0..LOSS_CONFIRMATIONS {
             let found = match extent {
-                Extent::Chunks(..) => self.download_chunk(extent, name, index)?,
-                _ => self.download_whole(extent, name, index)?,
+                Extent::Chunks(..) => self.download_chunk(extent, name, index, caches)?,
+                _ => self.download_whole(extent, name, caches)?,
             };
-            if let Some(plain) = found {
-                return Ok(Some(self.cache.remember(path, plain)));
+            if found.is_some() {
+                return Ok(found);
             }
         }
+        let key = self.volume.pack_key(name);
         // A later owner deletes the objects that it no longer needs.
         self.volume.confirm_claim()?;
         tracing::error!(key, index, "an object in the bucket is missing or corrupt");
@@ -100,6 +143,7 @@ impl Chunks {
         extent: &Extent,
         name: &str,
         index: usize,
+        caches: bool,
     ) -> io::Result<Option<Vec<u8>>> {
         let (bucket, key) = (self.volume.bucket(), self.volume.pack_key(name));
         let start = (index * STORED_CHUNK_BYTES) as u64;
@@ -110,7 +154,10 @@ impl Chunks {
             return Err(too_short(extent));
         }
         let plain = bucket.decrypt(&chunk_key(&key, index), &stored).ok();
-        Ok(plain.inspect(|_| self.cache.write(&self.path(name, index), &stored)))
+        if caches && plain.is_some() {
+            self.cache.write(&self.path(name, index), &stored);
+        }
+        Ok(plain)
     }
 
     /// An object of version 1 is authenticated as a whole, so all its chunks are cached at once.
@@ -118,7 +165,7 @@ impl Chunks {
         &self,
         extent: &Extent,
         name: &str,
-        index: usize,
+        caches: bool,
     ) -> io::Result<Option<Vec<u8>>> {
         let (bucket, key) = (self.volume.bucket(), self.volume.pack_key(name));
         let len = extent.len() as usize;
@@ -127,15 +174,25 @@ impl Chunks {
             return Err(too_short(extent));
         }
         let Ok(plain) = bucket.decrypt(&key, &stored) else { return Ok(None) };
-        for (at, chunk) in plain.chunks(CHUNK_BYTES).enumerate() {
+        for (at, chunk) in plain.chunks(CHUNK_BYTES).enumerate().filter(|_| caches) {
             self.cache.write(&self.path(name, at), &bucket.encrypt(&chunk_key(&key, at), chunk));
         }
-        Ok(plain.chunks(CHUNK_BYTES).nth(index).map(<[u8]>::to_vec))
+        Ok(Some(plain))
     }
 
     fn path(&self, name: &str, index: usize) -> PathBuf {
         self.folder.join(format!("{name}.{index}"))
     }
+}
+
+fn copy_part(extent: &Extent, plain: Option<&[u8]>, skip: usize, to: &mut [u8]) -> io::Result<()> {
+    let range = skip..skip + to.len();
+    match plain {
+        Some(plain) => to.copy_from_slice(plain.get(range).ok_or_else(|| too_short(extent))?),
+        // The store finds the blocks corrupt, and gets them from the tenant's devices.
+        None => to.fill(0),
+    }
+    Ok(())
 }
 
 fn too_short(extent: &Extent) -> io::Error {

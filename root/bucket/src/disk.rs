@@ -272,7 +272,14 @@ impl Disk for ObjectDisk {
 
     fn read_at(&self, name: &str, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
         match is_block_pack(name) {
-            true => self.packs.read_at(name, offset, buffer),
+            true => self.packs.read_at(name, offset, buffer, Chunks::read),
+            false => self.cache.read_at(name, offset, buffer),
+        }
+    }
+
+    fn read_stored_at(&self, name: &str, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
+        match is_block_pack(name) {
+            true => self.packs.read_at(name, offset, buffer, Chunks::read_stored),
             false => self.cache.read_at(name, offset, buffer),
         }
     }

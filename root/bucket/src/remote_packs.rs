@@ -117,7 +117,14 @@ impl RemotePacks {
         Ok(())
     }
 
-    pub(crate) fn read_at(&self, file: &str, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
+    /// `read` gets the parts that are not in memory.
+    pub(crate) fn read_at(
+        &self,
+        file: &str,
+        offset: u64,
+        buffer: &mut [u8],
+        read: impl Fn(&Chunks, &Extent, usize, &mut [u8]) -> io::Result<()>,
+    ) -> io::Result<usize> {
         let state = lock(&self.state);
         let (mut skip, mut filled, mut stored) = (offset, 0, Vec::new());
         for extent in state.files.0.get(file).ok_or_else(|| not_found(file))? {
@@ -142,7 +149,7 @@ impl RemotePacks {
         }
         drop(state);
         for (extent, start, target) in stored {
-            self.chunks.read(&extent, start, &mut buffer[target])?;
+            read(&self.chunks, &extent, start, &mut buffer[target])?;
         }
         Ok(filled)
     }

@@ -77,6 +77,11 @@ pub trait Disk: Send + Sync {
     /// Fills as much of `buffer` as the file holds from `offset` on; returns how much that was.
     fn read_at(&self, name: &str, offset: u64, buffer: &mut [u8]) -> io::Result<usize>;
 
+    /// Like [`Self::read_at`], but bypasses any cache of a remote disk, for an integrity check.
+    fn read_stored_at(&self, name: &str, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
+        self.read_at(name, offset, buffer)
+    }
+
     /// Bytes in the file.
     fn len(&self, name: &str) -> io::Result<u64>;
 

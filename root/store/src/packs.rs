@@ -20,6 +20,7 @@ use crate::reserve::{Reserve, ReserveGuard};
 use crate::segments::car;
 use crate::{BlockLocation, Disk, Priority, ReadError};
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Cid};
+use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
@@ -49,6 +50,8 @@ pub struct Packs {
     /// The size of the last append that did not fit on the disk, until space returns.
     refused_bytes: AtomicUsize,
     reclaimed_bytes: AtomicU64,
+    /// The packs in which a read found corruption.
+    suspects: Mutex<BTreeSet<u32>>,
 }
 
 /// The file name of a pack.
@@ -81,6 +84,7 @@ impl Packs {
             reserve: Reserve::default(),
             refused_bytes: AtomicUsize::default(),
             reclaimed_bytes: AtomicU64::default(),
+            suspects: Mutex::default(),
         })
     }
 
@@ -113,9 +117,14 @@ impl Packs {
         // A failed append shortens the active pack.
         self.close(pack);
         let _files = self.reading();
-        let table = in_file(pack, |name| Table::verified(&*self.disk, name))?;
+        let table = in_file(pack, |name| Table::stored(&*self.disk, name))?;
         let sections = table.iter().flat_map(Table::sections);
         Ok(sections.map(|it| (it.cid, BlockLocation::in_pack(pack, it.offset, it.bytes))).collect())
+    }
+
+    /// The packs in which a read has found corruption since the last call.
+    pub fn take_suspects(&self) -> BTreeSet<u32> {
+        std::mem::take(&mut *lock(&self.suspects))
     }
 
     pub(crate) fn is_full(&self) -> bool {
@@ -130,6 +139,7 @@ impl Packs {
         let found = found.map_err(|source| ReadError::Disk { location, source })?;
         found.flatten().ok_or_else(|| {
             metrics::counter!("rhizome_store_damaged_reads_total").increment(1);
+            lock(&self.suspects).insert(pack);
             ReadError::Damaged { cid: Some(*cid), location }
         })
     }

@@ -206,9 +206,50 @@ fn a_lost_or_corrupt_object_is_damage_for_the_owner_only_and_can_be_repaired() {
         let [former, owner] = [(); 2].map(|()| open_store(&take_over(&bucket)));
         assert!(matches!(former.read(at, Some(&blocks[0].cid)), Err(ReadError::Disk { .. })));
         assert!(matches!(owner.read(at, Some(&blocks[0].cid)), Err(ReadError::Damaged { .. })));
+        assert!(former.packs().take_suspects().is_empty());
+        assert_eq!(Vec::from_iter(owner.packs().take_suspects()), [at.pack().unwrap()]);
         owner.packs().repair(at.pack().unwrap(), &blocks[0]).unwrap();
         read_all(&open_store(&take_over(&bucket)), &blocks, &[at]);
     }
+}
+
+#[test]
+fn a_check_downloads_each_chunk_once_and_caches_none() {
+    let ((counting, bucket), dir) = (counted_bucket(), tempfile::tempdir().unwrap());
+    let locations = store_batch(&open_store(&take_over(&bucket)), &blocks(5, 700_000));
+    let store = start(&bucket, dir.path(), 64 * MIB);
+    for _ in 0..2 {
+        counting.take();
+        assert_eq!(store.packs().verify(locations[0].pack().unwrap()).unwrap().len(), 5);
+        assert_eq!(counting.take().gets, 4);
+    }
+    assert!(!dir.path().join("packs").exists());
+}
+
+#[test]
+fn a_check_finds_the_loss_of_a_cached_object_and_a_rewrite_makes_the_pack_exportable() {
+    let ((_, bucket), dir) = (counted_bucket(), tempfile::tempdir().unwrap());
+    let (store, blocks) = (start(&bucket, dir.path(), 64 * MIB), blocks(3, 700_000));
+    let locations = store_batch(&store, &blocks);
+    let (packs, pack) = (store.packs(), locations[0].pack().unwrap());
+    assert_eq!(packs.verify(pack).unwrap().len(), 3);
+    bucket.delete(vec![format!("v/packs/{}", bucket.list("v/packs").unwrap()[0].name)]).unwrap();
+    assert!(packs.verify(pack).unwrap().is_empty());
+
+    let mut usage = PackUsage::default();
+    for (block, location) in blocks.iter().zip(&locations) {
+        let bytes = store.read(*location, Some(&block.cid)).unwrap();
+        packs.repair(pack, &Block { cid: block.cid, bytes }).unwrap();
+        usage.add(*location);
+    }
+    assert_eq!(packs.verify(pack).unwrap().len(), 3);
+    let export = || VolumeState::read(&bucket, "v")?.copy(&pack_name(pack), &mut io::sink());
+    for is_selected in [false, true] {
+        let all_live = &mut |_, cids| Ok(cids);
+        packs.reclaim_selected(&usage, Reclaim::All, &|_| is_selected, all_live).unwrap();
+        assert_eq!(export().is_ok(), is_selected);
+    }
+    read_all(&open_store(&take_over(&bucket)), &blocks, &locations);
 }
 
 #[test]
@@ -258,6 +299,11 @@ fn block_packs_of_version_1_are_read_on_demand_and_move_to_a_table() {
     assert!(counting.take().get_bytes < 1000);
     assert!(contents(&disk)[&pack_name(1)] == bytes);
     assert_eq!(counting.take().gets, 1);
+    let mut stored = vec![0; bytes.len()];
+    for (offset, part) in (0..).step_by(900_000).zip(stored.chunks_mut(900_000)) {
+        disk.read_stored_at(&pack_name(1), offset, part).unwrap();
+    }
+    assert!(stored == bytes && counting.take().gets == 1);
     disk.volume().pack().unwrap();
     assert!(counting.take().put_bytes < 1000);
     assert!(contents(&*take_over(&bucket))[&pack_name(1)] == bytes);

@@ -65,8 +65,24 @@ impl Packs {
         which: Reclaim,
         select_live: &mut Liveness<'_>,
     ) -> io::Result<u64> {
+        self.reclaim_selected(usage, which, &|_| true, select_live)
+    }
+
+    /// Like [`Self::reclaim`], but reads only the `selected` packs.
+    ///
+    /// # Errors
+    ///
+    /// Stops at an error of the disk or of `select_live`. No live block is lost.
+    pub fn reclaim_selected(
+        &self,
+        usage: &PackUsage,
+        which: Reclaim,
+        selected: &dyn Fn(u32) -> bool,
+        select_live: &mut Liveness<'_>,
+    ) -> io::Result<u64> {
         let mut freed = 0;
-        for (pack, counted) in self.wasteful(usage, which)? {
+        for (pack, counted) in self.wasteful(usage, which)?.into_iter().filter(|it| selected(it.0))
+        {
             let bytes = match self.reclaim_pack(pack, counted, select_live) {
                 Err(error) if is_full(&error) => {
                     let megabytes = counted.bytes.div_ceil(1_000_000);

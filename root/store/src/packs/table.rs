@@ -50,8 +50,17 @@ impl Table {
 
     /// Reads the whole file, and lists only intact sections.
     pub(super) fn verified(disk: &dyn Disk, name: &str) -> io::Result<Self> {
+        Self::scan(disk, name, false)
+    }
+
+    /// Like [`Self::verified`], but a cache cannot hide a loss.
+    pub(super) fn stored(disk: &dyn Disk, name: &str) -> io::Result<Self> {
+        Self::scan(disk, name, true)
+    }
+
+    fn scan(disk: &dyn Disk, name: &str, bypasses_cache: bool) -> io::Result<Self> {
         let (file_bytes, mut sections) = (disk.len(name)?, Vec::new());
-        scan_file(disk, name, file_bytes, &mut |at, cid, _| {
+        scan_file(disk, name, file_bytes, bypasses_cache, &mut |at, cid, _| {
             sections.push(Section { cid, offset: at.offset, bytes: at.bytes });
         })?;
         sections.sort_unstable();

@@ -280,9 +280,11 @@ pub(crate) fn scan_file(
     disk: &dyn Disk,
     name: &str,
     end: u64,
+    bypasses_cache: bool,
     visit: &mut SectionVisit<'_>,
 ) -> io::Result<()> {
-    let (window, start) = (Window::new(disk, name, end, Vec::new()), Mark::default());
+    let window = Window::new(disk, name, end, Vec::new()).bypassing_cache(bypasses_cache);
+    let start = Mark::default();
     One { start, window, visit, report: &mut Report::default() }.run(start).map(drop)
 }
 

@@ -14,12 +14,19 @@ pub(super) struct Window<'a> {
     start: u64,
     buffer: Vec<u8>,
     filled: usize,
+    bypasses_cache: bool,
 }
 
 impl<'a> Window<'a> {
     /// Looks at the first `end` bytes of a file, using the memory of `buffer`.
     pub(super) fn new(disk: &'a dyn Disk, name: &'a str, end: u64, buffer: Vec<u8>) -> Self {
-        Self { disk, name, end, start: 0, buffer, filled: 0 }
+        Self { disk, name, end, start: 0, buffer, filled: 0, bypasses_cache: false }
+    }
+
+    /// Whether it reads through [`Disk::read_stored_at`].
+    #[cfg(not(target_family = "wasm"))]
+    pub(super) fn bypassing_cache(self, bypasses_cache: bool) -> Self {
+        Self { bypasses_cache, ..self }
     }
 
     /// Where the file ends.
@@ -59,8 +66,11 @@ impl<'a> Window<'a> {
         if self.buffer.len() < target {
             self.buffer.resize(target, 0);
         }
-        let read =
-            self.disk.read_at(self.name, offset + kept as u64, &mut self.buffer[kept..target])?;
+        let (from, buffer) = (offset + kept as u64, &mut self.buffer[kept..target]);
+        let read = match self.bypasses_cache {
+            true => self.disk.read_stored_at(self.name, from, buffer)?,
+            false => self.disk.read_at(self.name, from, buffer)?,
+        };
         self.filled = kept + read;
         if self.filled < want {
             return Err(io::ErrorKind::UnexpectedEof.into());

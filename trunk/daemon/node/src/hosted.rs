@@ -1,11 +1,14 @@
 //! The parts of hosting that every pod needs: status reports on tenants, and space voters refuse
 //! requests as a host does. The rest is in `trunk/daemon/host`, which a build can omit.
 
+use crate::identity::damaged_packs::DamagedPacks;
 use crate::identity::repair::NEVER_WHOLE_MS;
 use crate::quota::Quota;
 use crate::{Identity, Node, PodError};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::IdentityHome;
+
+pub use crate::identity::damaged_packs::DAMAGED_PACKS_NOTE;
 
 /// A host with less free disk space admits no tenants.
 pub const FREE_BYTES_TAKEN_IN: u64 = 64 << 20;
@@ -30,8 +33,14 @@ pub fn hosted(node: &Node) -> Result<Vec<IdentityHome>, ApiError> {
 /// Whether a tenant's segments are corrupt. For a closed tenant, this is the last known state.
 #[must_use]
 pub fn is_damaged(node: &Node, home: &IdentityHome) -> bool {
-    let was = || home.meta().is_ok_and(|meta| meta.checked_ms == Some(NEVER_WHOLE_MS));
-    node.open_in(home).map_or_else(was, |open| open.is_damaged())
+    node.open_in(home).map_or_else(|| was_damaged(home), |open| open.is_damaged())
+}
+
+/// Whether a tenant's files record unrepaired corruption.
+#[must_use]
+pub fn was_damaged(home: &IdentityHome) -> bool {
+    home.meta().is_ok_and(|meta| meta.checked_ms == Some(NEVER_WHOLE_MS))
+        || DamagedPacks::load(home).has_losses()
 }
 
 /// The text of an error for a peer, without the path of the pod's folder.

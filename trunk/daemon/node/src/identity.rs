@@ -17,6 +17,7 @@
 //! - `rebuild`: making the index anew from the segments
 //! - `integrity`: whether the journal is corrupt, checked before an index is discarded
 //! - `repair`: reading all segments again, and getting good copies of what is damaged
+//! - `damaged_packs`: the packs that a tenant's automatic repair reads
 //! - `salvage`: going on without what nobody has a copy of
 //! - `facts`: what is known at one moment: who belongs, who holds what, how far the order is
 //! - `device`: what is known of one device
@@ -35,6 +36,7 @@ pub mod admins;
 pub mod close;
 pub mod control;
 pub mod copied;
+pub(crate) mod damaged_packs;
 pub mod device;
 pub mod diagnosis;
 pub mod facts;

@@ -101,7 +101,7 @@ impl Fleet {
         self.bucket.stop_retrying();
         node.stop().await;
         block_in_place(|| {
-            self.slots.all().iter().for_each(|slot| slot.unmount());
+            self.slots.all().iter().for_each(|slot| slot.unmount(self));
             log_failure("remove the heartbeat", heartbeat::remove(&self.bucket, &self.id));
         });
     }

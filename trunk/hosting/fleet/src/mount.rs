@@ -7,7 +7,7 @@ use crate::ownership::{Owner, Slot};
 use crate::{Fleet, directory, lock, log_failure};
 use rhizome_bucket::{LocalCache, ObjectDisk, Volume, decode, encode};
 use rhizome_home::IdentityHome;
-use rhizome_node::identity::repair::NEVER_WHOLE_MS;
+use rhizome_node::hosted::was_damaged;
 use rhizome_node::identity::{Handover, OpenIdentityError};
 use rhizome_node::order::RESTORED_NOTE;
 use rhizome_node::storage::Mounted;
@@ -144,8 +144,7 @@ impl Mount {
     }
 
     pub(crate) fn close(mut self, home: &IdentityHome) {
-        let is_damaged =
-            || home.meta().map_or(true, |meta| meta.checked_ms == Some(NEVER_WHOLE_MS));
+        let is_damaged = || home.meta().is_err() || was_damaged(home);
         if self.disk.volume().is_stopped() {
             return;
         }
@@ -159,8 +158,12 @@ impl Mount {
 }
 
 impl Slot {
-    pub(crate) fn unmount(&self) {
-        if let Some(mount) = lock(&self.mount).take() {
+    pub(crate) fn unmount(&self, fleet: &Fleet) {
+        if let Some(mut mount) = lock(&self.mount).take() {
+            // Other nodes learn of damage from this report.
+            if was_damaged(&self.home) {
+                log_failure("report a tenant", fleet.report_usage(&self.home, &mut mount, None));
+            }
             mount.close(&self.home);
         }
     }

@@ -6,6 +6,7 @@ use crate::mount::STAMP_NOTE;
 use rhizome_bucket::{decode, encode};
 use rhizome_home::IdentityHome;
 use rhizome_host::handles::INBOX_NOTE;
+use rhizome_node::hosted::DAMAGED_PACKS_NOTE;
 use rhizome_node::{DOMAIN_NOTE, Identity};
 use rhizome_replica::space::MISSING_TAIL;
 use rhizome_store::{Disk, create_private_folder, write_private};
@@ -35,7 +36,7 @@ const EXCLUDED: [&str; 9] = [
 ];
 
 /// The notes that are also copied to the directory.
-const LISTED: [&str; 3] = [DOMAIN_NOTE, "site-bytes", "social-bytes"];
+const LISTED: [&str; 4] = [DOMAIN_NOTE, DAMAGED_PACKS_NOTE, "site-bytes", "social-bytes"];
 
 /// Measures a tenant whose store is on this disk.
 pub(crate) fn usage(home: &IdentityHome) -> Usage {

@@ -75,6 +75,8 @@ impl Fleet {
         };
         // A download repairs a corrupt cache. Corruption that survives it is repaired from peers.
         if tenant.is_damaged() && mount.disk.is_reused() {
+            // The download replaces the notes, which list the damaged packs.
+            log_failure("save a tenant's notes", mount.save_notes(&slot.home, Some(&tenant)));
             mount.disk.volume().stop();
         }
         if mount.disk.volume().is_stopped() {
@@ -86,7 +88,7 @@ impl Fleet {
         self.report_usage(&slot.home, mount, is_connected.then(clock::now_ms))
     }
 
-    fn report_usage(
+    pub(crate) fn report_usage(
         &self,
         home: &IdentityHome,
         mount: &mut Mount,

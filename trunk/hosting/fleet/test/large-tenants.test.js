@@ -1,11 +1,12 @@
 // Tenants with many file contents: what a node stores, and what it transfers.
 
 import assert from 'node:assert/strict';
-import { readdirSync, readlinkSync } from 'node:fs';
+import { readdirSync, readlinkSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { Album } from './album.js';
 import { Fleet, move, skip } from './fleet.js';
-import { Minio, proxy, until } from './servers.js';
+import { Minio, folder, proxy, until } from './servers.js';
 import { skip as noSmallDisk, smallHost } from './small-disk.js';
 
 /** The long run has 2 GiB of photos. */
@@ -110,6 +111,60 @@ describe('a node reads file contents from the bucket on demand', { skip }, () =>
       /out of storage space/.test(JSON.stringify(await laptop.ask('status', {}))));
     await laptop.confirm();
     assert.ok((await tenantOf(node)).bytes < 11e6);
+  });
+
+  test('a lost object stays known across nodes, is repaired cheaply, and backups work again', async (t) => {
+    const [front, fleet] = await create(t);
+    await fleet.migrate(await fleet.host());
+    const volumes = join(minio.bucket, fleet.prefix, 'volumes');
+    const largeObjects = () => readdirSync(volumes, { recursive: true, encoding: 'utf8' })
+      .filter((path) => path.endsWith('part.1') && statSync(join(volumes, path)).size > 500_000)
+      .map((path) => join(volumes, path, '../..'));
+    const [first, album] = [await fleet.node(), new Album().add(1)];
+    const laptop = await fleet.tenant('Ana', first);
+    const phone = await fleet.link(laptop, first, 'phone');
+    await phone.stop();
+    await album.upload(laptop);
+    const [[lost], { id }] = [largeObjects(), await tenantOf(first)];
+    const makeScrubDue = (node) => writeFileSync(join(node.folder, 'identities', id, 'scrub.json'),
+      JSON.stringify({ version: 1, counted_ms: Date.now(), due_bytes: 1e9, next_pack: 0 }));
+    const repairs = (node) => node.log().match(/found corrupt segments.*open\W+0/g)?.length ?? 0;
+    const backsUp = async (node) => {
+      const { identities, unreadable = [] } = await node.command(`admin backup create --to ${folder('backups')}`);
+      assert.deepEqual([identities, unreadable], [1, []]);
+    };
+    // After a restart, files go to other packs.
+    await first.stop();
+    await move(laptop, await first.run());
+    await album.add(5).upload(laptop);
+    await laptop.stop();
+    makeScrubDue(first);
+    await first.stop();
+    rmSync(lost, { recursive: true });
+
+    const second = await fleet.node();
+    await Object.assign(phone, { via: second }).run();
+    await until('the scrub finds the loss', async () => (await tenantOf(second)).damaged);
+    await until('the repair has ended', () => second.log().includes('found corrupt segments'));
+    await phone.stop();
+    await second.stop();
+    const [third, before] = [await fleet.node(), largeObjects()];
+    assert.ok((await tenantOf(third)).damaged);
+    front.take();
+    await Object.assign(laptop, { via: third }).run();
+    await until('the next node repairs it', () => repairs(third) === 1);
+    const traffic = front.take();
+    assert.ok(traffic.downloaded < album.bytes / 2, JSON.stringify(traffic));
+    assert.ok(!(await tenantOf(third)).damaged);
+    await backsUp(third);
+
+    // Only the node's cache has these blocks now.
+    await laptop.stop();
+    largeObjects().filter((it) => !before.includes(it)).forEach((it) => rmSync(it, { recursive: true, force: true }));
+    makeScrubDue(third);
+    await Object.assign(phone, { via: third }).run();
+    await until('the node repairs it from its cache', () => repairs(third) === 2);
+    await backsUp(third);
   });
 
   if (process.env.RHIZOME_LONG) test('reads that fail for over a minute are not damage', async (t) => {

@@ -10,7 +10,6 @@ use crate::identity::facts::FactsCache;
 use crate::identity::integrity::Integrity;
 use crate::identity::journal::{Fence, Segments};
 use crate::identity::notices::NoticeReceiver;
-use crate::identity::repair::NEVER_WHOLE_MS;
 use crate::identity::replay::Tail;
 use crate::identity::resilient_index::{INDEX_DESCRIPTORS, Renewal, Shelf};
 use crate::identity::shared_index::SharedIndex;
@@ -167,7 +166,7 @@ fn open_over(
         Some(blocks) => blocks.fold(since, &*index, &mut engine, &journal)?,
         None => engine = opened(&home, hosted, &*index, &journal)?,
     }
-    check_journal(&integrity, &engine, &journal, &report, &meta);
+    check_journal(&integrity, &engine, &journal, &report, &home);
     engine.rewind_to_end(&*index, || opened(&home, hosted, &*index, &journal))?;
     let whole = handover.map(|handover| journal.store().end() >= handover.whole);
     let doubts = may_have_lost(&report, had_damage, has_mark, meta.begun, whole);
@@ -222,9 +221,9 @@ fn check_journal(
     engine: &Engine,
     journal: &Segments,
     report: &Report,
-    meta: &IdentityMeta,
+    home: &IdentityHome,
 ) {
-    integrity.set_damaged(report.damages_count > 0 || meta.checked_ms == Some(NEVER_WHOLE_MS));
+    integrity.set_damaged(report.damages_count > 0 || crate::hosted::was_damaged(home));
     if engine.rewinds() {
         integrity.before_rewind(journal.store());
     }

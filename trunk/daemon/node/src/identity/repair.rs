@@ -7,8 +7,9 @@
 
 use crate::file_cache::{repair_blocks, repairs};
 use crate::identity::Identity;
+use crate::identity::damaged_packs::DamagedPacks;
 use crate::identity::facts::{Facts, Member};
-use crate::identity::{packs, scrub};
+use crate::identity::{damaged_packs, packs, scrub};
 use rhizome_api::log::{Damage, RepairEvent, VerifyAnswer};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Cid, Codec, peek_kind};
@@ -157,7 +158,8 @@ pub async fn check(identity: &Arc<Identity>) -> Result<VerifyAnswer, ApiError> {
 /// Checks the journal and some packs while a device is connected, which may have good copies: what
 /// goes bad on a disk that nobody reads is found before the other copies are gone.
 pub fn scrub(identity: &Arc<Identity>) {
-    if !is_journal_due(identity) && !scrub::is_due(identity, clock::now_ms()) {
+    let is_due = is_journal_due(identity) || scrub::is_due(identity, clock::now_ms());
+    if !is_due && !has_suspects(identity) {
         return;
     }
     let (tasks, identity) = (identity.tasks(), Arc::downgrade(identity));
@@ -172,10 +174,20 @@ pub fn scrub(identity: &Arc<Identity>) {
             }
         };
         let Some(identity) = identity.upgrade().filter(|it| !it.is_closed()) else { return };
-        if found || is_journal_due(&identity) && journal_has_damage(&identity) {
+        // A damaged tenant's journal is checked whenever a device connects.
+        let checks_journal =
+            is_journal_due(&identity) && !(identity.hosted && identity.is_damaged());
+        if found || has_suspects(&identity) || checks_journal && journal_has_damage(&identity) {
             heal_now(&identity, LINK_PAUSE).await;
         }
     });
+}
+
+/// Whether a tenant that is not known to be damaged has packs whose repair has not finished.
+fn has_suspects(identity: &Identity) -> bool {
+    identity.hosted
+        && !identity.is_damaged()
+        && damaged_packs::suspect(identity, BTreeSet::new()).has_suspects()
 }
 
 /// Reads the journal, unless another check is running, and notes the time if it is intact.
@@ -232,6 +244,10 @@ pub fn heal(identity: &Arc<Identity>, pause: Duration) {
 /// for days, and nothing else would have it asked. And once more, since what it sends unasked may
 /// come just after a check.
 pub fn heal_on_link(identity: &Arc<Identity>) {
+    if identity.hosted {
+        // Its repair reads only the packs that are known to be damaged.
+        scrub(identity);
+    }
     let (tasks, identity) = (identity.tasks(), Arc::downgrade(identity));
     let damaged = move || identity.upgrade().filter(|identity| identity.is_damaged());
     tasks.spawn(async move {
@@ -251,10 +267,28 @@ pub fn heal_on_link(identity: &Arc<Identity>) {
 async fn heal_now(identity: &Identity, pause: Duration) {
     let Ok(mut checked) = identity.checked.try_lock() else { return };
     let pause = if identity.is_damaged() { pause } else { WHOLE_PAUSE };
-    if checked.is_some_and(|last| last.ended.elapsed() < pause) {
+    let mut is_due = checked.is_none_or(|last| last.ended.elapsed() >= pause);
+    if !identity.hosted {
+        if is_due {
+            log_result(mend(identity, &mut checked, None).await);
+        }
         return;
     }
-    match mend(identity, &mut checked, None).await {
+    // A read may fail in another pack during the repair or the pause.
+    let mut known = DamagedPacks::load(&identity.home);
+    loop {
+        let listed = damaged_packs::suspect(identity, BTreeSet::new());
+        if !std::mem::take(&mut is_due) && !listed.has_more_than(&known) {
+            return;
+        }
+        let selected = |pack| listed.contains(pack);
+        log_result(Box::pin(mend_selected(identity, &mut checked, None, &selected)).await);
+        known = listed;
+    }
+}
+
+fn log_result(result: Result<VerifyAnswer, ApiError>) {
+    match result {
         Ok(answer) => {
             let open = answer.damage.iter().filter(|one| !one.repaired).count();
             match answer.damage.len() {
@@ -273,12 +307,25 @@ pub async fn mend(
     checked: &mut Option<Checked>,
     events: Option<&Events>,
 ) -> Result<VerifyAnswer, ApiError> {
+    mend_selected(identity, checked, events, &|_| true).await
+}
+
+/// Like [`mend`], for the journal and the `selected` packs.
+async fn mend_selected(
+    identity: &Identity,
+    checked: &mut Option<Checked>,
+    events: Option<&Events>,
+    selected: &(dyn Fn(u32) -> bool + Sync),
+) -> Result<VerifyAnswer, ApiError> {
     let since = Instant::now();
+    // A block without a reference may be in any pack, but a repeated search finds nothing new.
+    let is_repeated = checked.is_some() && identity.is_damaged();
+    let searched = |pack| !is_repeated || selected(pack);
     let (mut repaired, mut corrupt, mut asked) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
     let mut answer = loop {
-        let mut reading = read(identity, events).await?;
-        if packs::recover(identity, reading.unreferenced(identity)).await? {
-            reading = read(identity, events).await?;
+        let mut reading = read_selected(identity, events, selected).await?;
+        if packs::recover(identity, reading.unreferenced(identity), &searched).await? {
+            reading = read_selected(identity, events, selected).await?;
         }
         if reading.gaps.is_empty() && reading.lost.is_empty() {
             reading.answer.damage = reading.wrong;
@@ -292,7 +339,7 @@ pub async fn mend(
         };
         if !reading.missing.is_empty() && is_anybody_here {
             wait_for_arrivals(identity).await?;
-            reading = read(identity, events).await?;
+            reading = read_selected(identity, events, selected).await?;
         }
         asked = identity.connections().ready_devices();
         if asked.is_empty() && reading.has_unexplained_gap() {
@@ -320,6 +367,9 @@ pub async fn mend(
     answer.took_ms = u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
     let is_damaged = answer.damage.iter().any(|one| !one.repaired);
     identity.set_damaged(is_damaged);
+    if identity.hosted {
+        Box::pin(damaged_packs::after_repair(identity, selected, &corrupt)).await?;
+    }
     if !is_damaged && let Err(error) = block_in_place(|| identity.integrity.after_repair()) {
         tracing::warn!(%error, "cannot delete the saved indexes");
     }
@@ -467,7 +517,15 @@ fn tell(events: Option<&Events>, event: RepairEvent) {
 
 /// Reads everything, and finds what is not whole.
 pub async fn read(identity: &Identity, events: Option<&Events>) -> Result<Reading, ApiError> {
-    let mut reading = read_segments(identity, events, &|_| true)?;
+    read_selected(identity, events, &|_| true).await
+}
+
+async fn read_selected(
+    identity: &Identity,
+    events: Option<&Events>,
+    selected: &(dyn Fn(u32) -> bool + Sync),
+) -> Result<Reading, ApiError> {
+    let mut reading = read_segments(identity, events, selected)?;
     let is_vouched_for =
         |gap: &Gap| reading.lost.iter().filter_map(Lost::spot).any(|spot| gap.held(spot));
     let gaps = reading.gaps.iter().map(|(gap, _)| *gap);
