@@ -177,7 +177,11 @@ pub fn scrub(identity: &Arc<Identity>) {
         // A damaged tenant's journal is checked whenever a device connects.
         let checks_journal =
             is_journal_due(&identity) && !(identity.hosted && identity.is_damaged());
-        if found || has_suspects(&identity) || checks_journal && journal_has_damage(&identity) {
+        if found {
+            // New damage does not wait for the pause after an earlier check.
+            drop(identity.checked.lock().await);
+            heal_now(&identity, Duration::ZERO).await;
+        } else if has_suspects(&identity) || checks_journal && journal_has_damage(&identity) {
             heal_now(&identity, LINK_PAUSE).await;
         }
     });
