@@ -105,10 +105,6 @@ impl Transfer<'_> {
     /// and the checkpoint at which its history starts.
     async fn upload(&self) -> Result<(), ApiError> {
         let end = self.identity.handle.look(|replica, _| replica.applied().i).await?;
-        let base = self.identity.handle.look(|replica, access| {
-            replica.standing(access).ok()??.manifest.filter(|set| !replica.is_released(set))
-        });
-        let base = base.await?;
         let (mut progressed, mut last) = (Instant::now(), None);
         while progressed.elapsed() < Timing::get().stall {
             let mut facts = Facts::of(self.identity).await?;
@@ -118,6 +114,11 @@ impl Transfer<'_> {
             }
             let peer = facts.status.ready_peer(&self.new);
             if let Some((peer, link)) = peer.zip(self.identity.link(&self.new)) {
+                // It may be released meanwhile.
+                let base = self.identity.handle.look(|replica, access| {
+                    replica.standing(access).ok()??.manifest.filter(|set| !replica.is_released(set))
+                });
+                let base = base.await?;
                 let held = pins::acknowledged(self.identity.handle.index(), &self.new)?;
                 let left = end.saturating_sub(peer.order_at)
                     + facts.lacks_attachments(&self.new)

@@ -83,6 +83,10 @@ impl Bridge {
                 let now = (left, link.sent_bytes() / PROGRESS_BYTES);
                 if last.replace(now) != Some(now) {
                     progressed = Instant::now();
+                } else if let Some(all) = wanted.take() {
+                    // Another device may release sets during the copy. The new host ignores their
+                    // offers, which would keep all others from being made.
+                    wanted = Some(all.without_garbage(transfer.identity).await?);
                 }
             }
             Err(stalled())
