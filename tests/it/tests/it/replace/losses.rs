@@ -29,7 +29,7 @@ async fn the_only_holder_of_the_history_stays_until_it_has_sent_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_missing_old_version_stops_a_replacement() {
+async fn a_missing_old_version_stops_a_replacement_until_the_old_device_answers() {
     let world = World::new();
     let (mut laptop, mut cloud) = hosted(&world).await;
     laptop.files.write("plan", "first");
@@ -49,6 +49,15 @@ async fn a_missing_old_version_stops_a_replacement() {
     let is_offline = |plan: &Json| plan["device"]["connected"] == false;
     eventually(&laptop, "device replace phone --dry-run", is_offline).await;
     refused(&laptop, "device replace phone", 6, "lacks 1 file");
+
+    laptop.stop().await;
+    laptop.set_timing("stall_ms=3000");
+    laptop.start().await;
+    phone.start().await;
+    laptop.meets("phone").await;
+    let replaced = run(&laptop, "device replace phone");
+    assert_eq!([&replaced["done"], &replaced["losses"]], [&json!(true), &json!([])]);
+    assert!(replaced["cautions"].to_string().contains("only old versions"), "{replaced}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -5,7 +5,9 @@ use crate::methods::status::counted;
 use rhizome_api::holding::SPACE;
 use rhizome_api::{ApiError, DeviceKind};
 use rhizome_identity::{DeviceId, IdentityId, Role};
-use rhizome_node::file_cache::{count_missing, count_only_in_directories, last_copies};
+use rhizome_node::file_cache::{
+    count_missing, count_missing_current, count_only_in_directories, last_copies,
+};
 use rhizome_node::holdings::{Copies, Holding};
 use rhizome_node::identity::facts::{Facts, Member};
 use rhizome_node::timing::Timing;
@@ -26,6 +28,8 @@ pub(super) struct Exposure {
     losses: Vec<String>,
     cautions: Vec<String>,
     spaces: Vec<Space>,
+    /// The losses that concern only old versions, in replicas where the old device is in sync.
+    old_versions: Vec<String>,
     /// How many of the losses the old device is sending.
     arriving: u64,
     /// The replicas in which the old device is connected.
@@ -86,6 +90,7 @@ impl Exposure {
             let has_stalled = identity.inflow.silence(progressed) > Timing::get().stall;
             if !is_interrupted {
                 if now.arriving == 0 || has_stalled {
+                    now.excuse_old_versions();
                     return Ok(now);
                 }
                 kept = now;
@@ -116,6 +121,13 @@ impl Exposure {
     /// The spaces that need a new voter.
     pub(super) fn spaces(&self) -> &[Space] {
         &self.spaces
+    }
+
+    /// Old versions that the old device has not offered, although it is in sync, are lost already.
+    fn excuse_old_versions(&mut self) {
+        self.losses.retain(|loss| !self.old_versions.contains(loss));
+        let caution = |loss| format!("{loss}: only old versions, which no known device stores");
+        self.cautions.extend(self.old_versions.drain(..).map(caution));
     }
 
     async fn examine_space(
@@ -175,12 +187,19 @@ impl Exposure {
         let peers = facts.status.ready_peers().filter(|peer| keys.contains(&peer.device));
         let changes = peers.map(|peer| peer.ahead).fold(0, u64::saturating_add);
         let files = block_in_place(|| count_missing(replica, &facts))?;
+        let lacks = |count, noun| format!("this device lacks {} of {label}", counted(count, noun));
         for (count, noun) in [(changes, "change"), (files, "file")] {
-            if count > 0 {
-                self.losses.push(format!("this device lacks {} of {label}", counted(count, noun)));
-            }
+            self.losses.extend((count > 0).then(|| lacks(count, noun)));
         }
         let history = self.examine_history(replica, &facts, label, keys);
+        let is_ready = keys.iter().any(|key| facts.status.ready_peer(key).is_some());
+        if is_ready
+            && (changes, history) == (0, 0)
+            && files > 0
+            && block_in_place(|| count_missing_current(replica, &facts))? == 0
+        {
+            self.old_versions.push(lacks(files, "file"));
+        }
         if is_connected {
             self.connected.insert(replica.id());
             self.arriving =
