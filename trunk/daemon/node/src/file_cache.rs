@@ -49,7 +49,7 @@ pub use backups::read as read_from_backups;
 pub use directory_only::{directory_only, list_directory_only};
 pub use evacuate::{evacuate, last_copies, removal_caution};
 pub use exposure::{
-    Exposure, Storage, are_overwritten, count_missing, count_missing_current,
+    Exposure, Scope, Storage, are_overwritten, count_missing, count_missing_current,
     count_only_in_directories, each_lacking, list_overwritten,
 };
 pub use fetch::{await_blocks, fetch_blocks, read_blocks};

@@ -132,7 +132,9 @@ pub async fn history(identity: &Identity) -> Result<History, ApiError> {
         log.effective - below.get(&log.log).map_or(0, |seq| *seq.min(&log.effective))
     };
     history.events = logs.iter().map(above).sum();
-    history.attached_bytes = block_in_place(|| attached_bytes(identity))?;
+    let scans = &identity.handle.listeners.barrier.scans;
+    history.attached_bytes =
+        *block_in_place(|| scans.get("attached bytes", || attached_bytes(identity)))?;
     Ok(history)
 }
 

@@ -50,6 +50,18 @@ pub enum Storage {
     Lost,
 }
 
+/// The files that an [`Exposure`] examines, besides missing ones. All others count as redundant.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Scope {
+    /// Those that are not held here.
+    Remote,
+    /// At least those that no other device has acknowledged. This is enough if directories have all
+    /// files, and [`Exposure::has_every_file`] holds.
+    Unsent,
+    /// All.
+    All,
+}
+
 /// The storage of one replica's files, at one moment. Building it reads manifests, but no version.
 pub struct Exposure<'a> {
     identity: &'a Identity,
@@ -72,7 +84,7 @@ struct Inputs {
     /// The id, name and kind of each device, and whether it is trusted and live.
     members: Vec<(DeviceId, String, DeviceKind, bool, bool)>,
     is_outdated: bool,
-    has_unsent: bool,
+    scope: Scope,
     corruption: Corruption,
     /// The names of the devices that have not answered.
     silent: Vec<String>,
@@ -81,7 +93,7 @@ struct Inputs {
 }
 
 impl Inputs {
-    async fn of(identity: &Identity, facts: &Facts, has_unsent: bool) -> Result<Self, ApiError> {
+    async fn of(identity: &Identity, facts: &Facts, scope: Scope) -> Result<Self, ApiError> {
         let corrupt = corrupt_peers(identity);
         let is_silent = |it: &&Member| {
             let has_answered = facts.status.ready_peer(&it.id).is_some()
@@ -96,7 +108,7 @@ impl Inputs {
         Ok(Self {
             members: facts.members.values().map(member).collect(),
             is_outdated: facts.removed.is_some(),
-            has_unsent,
+            scope,
             corruption: block_in_place(|| Corruption::of(identity)),
             silent,
             expects_sets,
@@ -112,7 +124,8 @@ impl<'a> Exposure<'a> {
     /// Fails if the replica is closed or its index is unreadable.
     pub async fn of(identity: &'a Identity, has_unsent: bool) -> Result<Self, ApiError> {
         let facts = Facts::of(identity).await?;
-        let inputs = Inputs::of(identity, &facts, has_unsent).await?;
+        let scope = if has_unsent { Scope::All } else { Scope::Remote };
+        let inputs = Inputs::of(identity, &facts, scope).await?;
         block_in_place(|| Self::read(identity, facts, inputs))
     }
 
@@ -124,7 +137,7 @@ impl<'a> Exposure<'a> {
     /// As for [`Self::of`], or if `derive` fails.
     pub async fn cached<K, T>(
         identity: &'a Identity,
-        has_unsent: bool,
+        scope: Scope,
         key: K,
         derive: impl FnOnce(&Exposure<'_>) -> Result<Derived<T>, ApiError> + Send,
     ) -> Result<T, ApiError>
@@ -133,7 +146,7 @@ impl<'a> Exposure<'a> {
         T: Clone + Send + Sync + 'static,
     {
         let facts = Facts::of(identity).await?;
-        let inputs = Inputs::of(identity, &facts, has_unsent).await?;
+        let inputs = Inputs::of(identity, &facts, scope).await?;
         let key = (inputs.clone(), key);
         block_in_place(|| {
             scans(identity).get(key, || derive(&Self::read(identity, facts, inputs)?))
@@ -161,7 +174,13 @@ impl<'a> Exposure<'a> {
     fn read(identity: &'a Identity, facts: Facts, inputs: Inputs) -> Result<Self, ApiError> {
         let revision = scans(identity).revision();
         let scan = |covers_held| Placement::scan(identity, &facts, &inputs.corruption, covers_held);
-        let (remote, all) = (scan(false)?, inputs.has_unsent.then(|| scan(true)).transpose()?);
+        let unsent =
+            (inputs.scope == Scope::Unsent).then(|| Placement::of_unsent(identity, &facts));
+        let (remote, all) = match (inputs.scope, unsent.transpose()?.flatten()) {
+            (_, Some(unsent)) => (Placement::default(), Some(unsent)),
+            (Scope::Remote, None) => (scan(false)?, None),
+            (Scope::Unsent | Scope::All, None) => (scan(false)?, Some(scan(true)?)),
+        };
         let (missing, directory_only) = missing(identity, &facts)?;
         Ok(Self { identity, facts, inputs, revision, remote, all, missing, directory_only })
     }

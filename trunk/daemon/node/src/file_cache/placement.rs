@@ -3,7 +3,7 @@
 
 use super::repairs::Corruption;
 use crate::identity::facts::Facts;
-use crate::identity::set_totals::SetClass;
+use crate::identity::set_totals::{SetClass, SetKind, SetState};
 use crate::{Identity, api_error};
 use rhizome_api::{ApiError, DeviceKind};
 use rhizome_block::Cid;
@@ -24,6 +24,7 @@ pub enum Holders {
 }
 
 /// The holders of the blocks of file sets, at one moment.
+#[derive(Default)]
 pub struct Placement {
     devices: Vec<DeviceId>,
     /// The lowest and the highest position in `devices` among each block's holders.
@@ -126,6 +127,29 @@ impl Placement {
             }
         });
         held.map(|()| all).map_err(failed)
+    }
+
+    /// Covers the blocks of the held sets that no other pod or host has, and reads only their
+    /// manifests. A block counts as unsent even if an acknowledged set has it too. Returns `None`
+    /// if those sets cannot be found without a scan.
+    pub(super) fn of_unsent(identity: &Identity, facts: &Facts) -> Result<Option<Self>, ApiError> {
+        let pods = || facts.others().filter(|it| it.kind != DeviceKind::Browser);
+        let is_sent_or_listed = |class: &SetClass| {
+            class.holders.is_empty() || pods().any(|it| class.holders.contains(&it.id))
+        };
+        let classes = identity.set_classes()?;
+        let mut file_classes = classes.keys().filter(|it| it.kind != SetKind::Attachment);
+        if !file_classes.all(is_sent_or_listed) {
+            return Ok(None);
+        }
+        let Some(sets) = identity.unacknowledged_sets()? else { return Ok(None) };
+        let sets = SetState::read(identity.handle.index(), &sets);
+        let sets = sets.map_err(|error| api_error::index(&error))?.into_iter().flatten();
+        let mut unsent = Self::default();
+        for set in sets {
+            unsent.blocks.extend(set.manifest.blocks.iter().map(|block| (*block, None)));
+        }
+        Ok(Some(unsent))
     }
 
     /// Adds the blocks of one file.

@@ -114,6 +114,11 @@ impl Identity {
         barrier.totals.classes(&barrier.readers, self.handle.index())
     }
 
+    pub(crate) fn unacknowledged_sets(&self) -> Result<Option<BTreeSet<Cid>>, ApiError> {
+        let barrier = &self.handle.listeners.barrier;
+        barrier.totals.unacknowledged(&barrier.readers, self.handle.index())
+    }
+
     pub(crate) fn checkpoint_sets(&self) -> Result<Vec<(Cid, Arc<SetState>)>, ApiError> {
         let barrier = &self.handle.listeners.barrier;
         barrier.totals.checkpoints(&barrier.readers, self.handle.index())

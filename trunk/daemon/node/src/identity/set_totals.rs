@@ -27,6 +27,7 @@ use rhizome_home::blocking::lock;
 use rhizome_log::{Index, IndexError, WriteBatch};
 use rhizome_replica::space;
 use rhizome_store::Readers;
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
 /// Most batches that wait for a scan to finish. Beyond, its result is used only once.
@@ -127,6 +128,15 @@ impl SetTotals {
         index: &dyn Index,
     ) -> Result<SetClasses, ApiError> {
         self.get(0, |slots| &mut slots.sets, (readers, index), |it| Some(it.classes()))
+    }
+
+    /// The held file sets that no peer has acknowledged, or `None` if there are too many to list.
+    pub(crate) fn unacknowledged(
+        &self,
+        readers: &Readers,
+        index: &dyn Index,
+    ) -> Result<Option<BTreeSet<Cid>>, ApiError> {
+        self.get(0, |slots| &mut slots.sets, (readers, index), |it| Some(it.unacknowledged()))
     }
 
     /// The checkpoints that are held or listed.

@@ -12,7 +12,7 @@ use rhizome_api::ApiError;
 use rhizome_api::safety::{Risk, RiskKind};
 use rhizome_files::{Digest, FolderId, Version};
 use rhizome_node::Node;
-use rhizome_node::file_cache::{Derived, Exposure, Storage};
+use rhizome_node::file_cache::{Derived, Exposure, Scope, Storage};
 use std::collections::BTreeMap;
 use std::time::UNIX_EPOCH;
 
@@ -83,12 +83,16 @@ pub(super) async fn of(
         return Ok(none);
     };
     let subjects = Vec::from_iter(folders.iter().map(|known| Subject::of(node, known)));
-    let is_complete = !has_unsent && subjects.iter().all(Subject::is_complete);
-    if is_complete && Exposure::has_every_file(replica).await.unwrap_or(false) {
-        return Ok(none);
-    }
+    let is_complete = subjects.iter().all(Subject::is_complete)
+        && Exposure::has_every_file(replica).await.unwrap_or(false);
+    let scope = match (has_unsent, is_complete) {
+        (false, true) => return Ok(none),
+        (true, true) => Scope::Unsent,
+        (false, false) => Scope::Remote,
+        (true, false) => Scope::All,
+    };
     let mut is_available = false;
-    let found = Exposure::cached(replica, has_unsent, (subjects.clone(), pinned_ms), |exposure| {
+    let found = Exposure::cached(replica, scope, (subjects.clone(), pinned_ms), |exposure| {
         is_available = true;
         find(folders, &subjects, exposure, pinned_ms)
     });

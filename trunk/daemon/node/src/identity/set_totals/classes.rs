@@ -12,6 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
+/// The most unacknowledged sets that are listed. A pod without peers has no other sets.
+const UNACKNOWLEDGED_MAX: usize = 16_384;
+
 /// What a set of blocks contains.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
 pub(crate) enum SetKind {
@@ -37,6 +40,11 @@ impl SetClass {
     pub(crate) fn is_listed(&self) -> bool {
         !self.is_held && self.kind != SetKind::Attachment
     }
+
+    /// Whether they are file sets that are held here, and that no peer has acknowledged.
+    fn is_unacknowledged(&self) -> bool {
+        self.is_held && self.kind != SetKind::Attachment && self.holders.is_empty()
+    }
 }
 
 /// The number of sets in each class that has any. Checkpoints are in none.
@@ -47,6 +55,8 @@ pub(super) struct SetCounts {
     classes: SetClasses,
     checkpoints: BTreeMap<Cid, Arc<SetState>>,
     released: BTreeMap<Cid, Vec<DeviceId>>,
+    /// Up to [`UNACKNOWLEDGED_MAX`] of the unacknowledged sets.
+    unacknowledged: BTreeSet<Cid>,
 }
 
 impl SetCounts {
@@ -56,6 +66,13 @@ impl SetCounts {
 
     pub(super) fn checkpoints(&self) -> Vec<(Cid, Arc<SetState>)> {
         self.checkpoints.iter().map(|(set, state)| (*set, Arc::clone(state))).collect()
+    }
+
+    /// The held file sets that no peer has acknowledged, or `None` if there were too many.
+    pub(super) fn unacknowledged(&self) -> Option<BTreeSet<Cid>> {
+        let classes = self.classes.iter().filter(|(class, _)| class.is_unacknowledged());
+        let count: u64 = classes.map(|(_, count)| count).sum();
+        (count == self.unacknowledged.len() as u64).then(|| self.unacknowledged.clone())
     }
 
     fn class(&self, set: &Cid, state: &SetState) -> SetClass {
@@ -74,7 +91,11 @@ impl SetCounts {
         if state.manifest.purpose == PinPurpose::Snapshot {
             self.checkpoints.insert(set, Arc::clone(state));
         } else {
-            *self.classes.entry(self.class(&set, state)).or_default() += 1;
+            let class = self.class(&set, state);
+            if class.is_unacknowledged() && self.unacknowledged.len() < UNACKNOWLEDGED_MAX {
+                self.unacknowledged.insert(set);
+            }
+            *self.classes.entry(class).or_default() += 1;
         }
     }
 
@@ -83,6 +104,7 @@ impl SetCounts {
         if state.manifest.purpose == PinPurpose::Snapshot {
             return self.checkpoints.remove(set).is_some();
         }
+        self.unacknowledged.remove(set);
         let class = self.class(set, state);
         let Some(count) = self.classes.remove(&class) else { return false };
         self.classes.extend((count > 1).then_some((class, count - 1)));

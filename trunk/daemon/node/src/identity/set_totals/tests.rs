@@ -63,6 +63,11 @@ impl Pod {
     #[track_caller]
     fn check(&self) {
         assert_eq!(self.report(&self.totals), self.report(&SetTotals::default()));
+        assert_eq!(self.unacknowledged(&self.totals), self.unacknowledged(&SetTotals::default()));
+    }
+
+    fn unacknowledged(&self, totals: &SetTotals) -> BTreeSet<Cid> {
+        totals.unacknowledged(&self.readers, self).unwrap().unwrap()
     }
 
     /// Stores a set, refers to it, and gets the host's acknowledgement.
@@ -156,8 +161,12 @@ fn a_save_and_the_next_request_read_the_same_rows_for_ten_times_the_sets() {
         let (classes, _, attachments) = pod.report(&pod.totals);
         assert_eq!(Vec::from_iter(classes.into_values()), [u64::from(sets) + 1]);
         assert_eq!(attachments, AttachmentCounts { referenced: u64::from(sets) + 1, missing: 0 });
+        let unsent = set(PinPurpose::Attachment, b"files", &[sets + 1]);
+        let pin = (key(&[space::PIN], &unsent.cid), Some(unsent.bytes));
+        pod.commit(WriteBatch { changes: vec![pin] });
+        assert_eq!(pod.unacknowledged(&pod.totals), [unsent.cid].into());
         pod.reads.into_inner()
     };
     let (few, many) = (reads(30), reads(300));
-    assert!(few == many && few < 30, "{few} and {many} rows");
+    assert!(few == many && few < 40, "{few} and {many} rows");
 }
