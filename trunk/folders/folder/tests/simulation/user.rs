@@ -7,7 +7,7 @@ use crate::plan::Fault;
 use crate::volume::{Files, Node, directory};
 use crate::world::{World, trace};
 use rhizome_files::{Kind, RelPath};
-use rhizome_folder::Held;
+use rhizome_folder::{Held, Lookup};
 
 const NAMES: [&str; 7] = ["a", "b", "c", "d", "e.txt", "A", "D"];
 
@@ -61,7 +61,8 @@ impl World {
     }
 
     /// A limit on how many of a device's copies of a line would stay. A second copy may be about
-    /// to go if the device is behind, or if another device has saved only half of a move.
+    /// to go if the device is behind, or if another device has saved half of a move. That half
+    /// may also be the only one to have arrived.
     fn lasting_copies(&self, device: usize, line: Line) -> usize {
         let in_sync = self.devices[device].report.as_ref().is_some_and(|report| {
             report.is_settled() && report.failed + report.held_incoming == 0 && !report.joining
@@ -72,7 +73,20 @@ impl World {
             let saved = current.filter(|it| self.lines_of([*it].into_iter()).contains(&line));
             (saved.count() > on_disk).then_some(on_disk)
         });
-        if in_sync { half_saved.min().unwrap_or(usize::MAX) } else { 1 }
+        let is_ended = |id| {
+            let mut all = self.network.replicas.iter().map(|replica| replica.lookup(id));
+            all.any(|found| matches!(found, Lookup::Found(it) if !it.is_current()))
+        };
+        let has_successor = |id| {
+            let mut all = self.network.replicas.iter().flat_map(|replica| replica.versions());
+            all.any(|version| version.parents.contains(&id))
+        };
+        let current = self.network.replicas[device].current();
+        let (deleted, staying): (Vec<_>, Vec<_>) = current
+            .filter(|it| self.lines_of([*it].into_iter()).contains(&line))
+            .partition(|it| is_ended(it.id) && !has_successor(it.id));
+        let half_arrived = (!deleted.is_empty()).then_some(staying.len());
+        if in_sync { half_saved.chain(half_arrived).min().unwrap_or(usize::MAX) } else { 1 }
     }
 
     /// Whether the user refuses to confirm a removal because nobody deleted the file. A file that
