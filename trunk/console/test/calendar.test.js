@@ -5,8 +5,8 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { load } from './load.js';
 
-const modules = ['schedule', 'edit', 'zones'].map((name) => `app/calendar/${name}.ts`);
-const calendar = await load(...modules);
+const modules = ['schedule', 'edit', 'zones', 'birthdays', 'calendars', 'lanes', 'reminders'];
+const calendar = await load(...modules.map((name) => `app/calendar/${name}.ts`));
 
 const [BERLIN, NEW_YORK] = ['Europe/Berlin', 'America/New_York'];
 const ms = (text) => Date.parse(`${text}Z`);
@@ -110,4 +110,106 @@ test('deleted and edited occurrences follow a series that moves', () => {
   assert.equal(shown(BERLIN, series, one), '08T10:00 15T07:00 22T10:00');
   assert.equal(moved('2027-03-09'), '09T10:30 15T07:00 23T10:30');
   assert.equal(moved('2027-03-01'), '01T10:30 08T10:30 15T07:00 22T10:30');
+});
+
+test('an all-day series matches its exceptions by their local date', () => {
+  const series = { uid: 'bins', start: time('2027-03-04T00:00'), allDay: true };
+  series.recurrence = 'FREQ=WEEKLY;COUNT=2';
+  const notations = [
+    [';VALUE=DATE:20270311', '11T00:00'],
+    [`;TZID=${BERLIN}:20270311T000000`, '10T23:00'],
+    [`;TZID=${NEW_YORK}:20270311T220000`, '12T03:00'],
+    [';TZID=Pacific/Kiritimati:20270311T000000', '10T10:00'],
+    [':20270311T180000', '11T18:00'],
+    [':20270311T000000Z', '11T00:00'],
+  ];
+  for (const [line, instant] of notations) {
+    const moved = {
+      ...{ uid: 'bins', start: time('2027-03-12T00:00'), allDay: true },
+      ...{ recurrenceId: time(`2027-03-${instant}`), icalendar: `RECURRENCE-ID${line}\n` },
+    };
+    assert.equal(shown(NEW_YORK, series, moved), '04T00:00 12T00:00', line);
+    assert.equal(shown(NEW_YORK, { ...series, icalendar: `EXDATE${line}\n` }), '04T00:00', line);
+  }
+});
+
+test('a date alone names an occurrence of a timed series', () => {
+  const moved = { uid: 'weekly', start: time('2027-03-16T09:00') };
+  moved.recurrenceId = time('2027-03-15T00:00');
+  moved.icalendar = 'RECURRENCE-ID;VALUE=DATE:20270315\n';
+  assert.equal(shown(BERLIN, WEEKLY, moved), '08T10:00 16T10:00 22T10:00 29T10:00');
+});
+
+test('an event is in the calendar that DAV serves it from', async () => {
+  const places = [{ shows: () => true }, { space: { id: 's', name: 'Family' }, shows: () => true }];
+  const stored = [
+    { id: 'w', fields: { name: 'Work', color: '#FF0000FF' } },
+    { id: 'x', fields: { name: 'Odd', color: 'url(https://example.org)' } },
+  ];
+  const events = [
+    { fields: {} },
+    { fields: { calendar: 'Work', uid: 'a' } },
+    { fields: { calendar: 'Old name', calendarId: 'w' } },
+    { fields: { calendar: 'Changes', uid: 'a', recurrenceId: time('2027-03-15T09:00') } },
+    { fields: { calendar: 'School' } },
+    { fields: { calendar: 'Work' }, space: 's' },
+    { fields: {}, space: 's' },
+  ].map((event, id) => ({ ...event, id: String(id) }));
+  const result = await calendar.arrange(places, stored, events);
+  assert.deepEqual(
+    result.events.map((event) => calendar.calendarLabel(event.calendar)),
+    ['Personal', 'Work', 'Work', 'Work', 'School', 'Work (shared in Family)', 'Family (shared)'],
+  );
+  const colors = result.calendars.map(({ color }) => color);
+  assert.equal(result.events[1].calendar.color, '#ff0000');
+  assert.equal(new Set(colors).size, 6);
+  for (const color of colors) assert.match(color, /^#[\da-f]{6}$/);
+});
+
+test('birthdays have an age if the year is known, and show once', () => {
+  const people = { Leap: '2000-02-29', Kim: '--03-01', Apple: '1604-03-01', Unborn: '2030-03-01' };
+  const all = [...Object.entries(people), ['Kim', '19900301'], ['Bad', '2001-02-29']];
+  const contacts = all.map(([name, birthday]) => ({ fields: { name, birthday } }));
+  const found = calendar.birthdays(contacts, [ms('2027-02-28T00:00'), MARCH[0]]);
+  assert.deepEqual(
+    found.map(({ at, event }) => `${new Date(at).getUTCDate()} ${event.fields.title}`),
+    ['28 Leap’s birthday (27)', '1 Kim’s birthday (37)', '1 Apple’s birthday'],
+  );
+});
+
+test('overlapping events share the width of their day', () => {
+  const hours = [[-2, 1], [9, 12], [10, 11], [11, 13], [13, 13], [23.9, 26]];
+  const found = hours.map(([from, to]) => ({ from: from * 3_600_000, to: to * 3_600_000 }));
+  const text = ({ top, bottom, lane, lanes }) =>
+    `${top / 3_600_000}-${bottom / 3_600_000} ${lane}/${lanes}`;
+  assert.equal(
+    calendar.inLanes(found, 0).map(text).join(', '),
+    '0-1 0/1, 9-12 0/2, 10-11 1/2, 11-13 1/2, 13-13.5 0/1, 23.5-24 0/1',
+  );
+});
+
+test('reminders are written only if they changed', () => {
+  const event = { ...WEEKLY, reminders: [45] };
+  assert.deepEqual(edit(event, { title: 'Choir' }), { title: 'Choir' });
+  assert.deepEqual(edit(event, { reminders: [45, 0, 45] }), { reminders: [45, 0] });
+  assert.deepEqual(edit(event, { reminders: [] }), { reminders: [] });
+  assert.deepEqual(
+    [0, 90, 120, 10_080, -5].map((minutes) => calendar.reminderText(minutes, false)),
+    ['At the start', '90 minutes before', '2 hours before', '1 week before', '5 minutes after'],
+  );
+  assert.match(calendar.reminderText(900, true), /^1 day before, at 0?9:00/);
+  assert.match(calendar.reminderText(-540, true), /^On the day, at 0?9:00/);
+});
+
+test('a reminder is due until its event ends', () => {
+  const due = (now, fields) => {
+    const all = documents([{ ...WEEKLY, reminders: [60, 10], ...fields }]);
+    const { found } = calendar.occurrences(all, MARCH, calendar.UTC);
+    const times = calendar.dueReminders(found, ms(`2027-03-15T${now}`));
+    return times.map((it) => new Date(it.due).toISOString().slice(11, 16)).join();
+  };
+  const times = ['07:59', '08:00', '08:50', '09:59', '10:00'];
+  assert.deepEqual(times.map((now) => due(now)), ['', '08:00', '08:50', '08:50', '']);
+  assert.equal(due('09:00', { status: 'CANCELLED' }), '');
+  assert.equal(due('09:10', { end: WEEKLY.start, reminders: [0] }), '09:00');
 });

@@ -7,23 +7,31 @@ import { attachmentList } from '../data/attachments.js';
 import { usePod } from '../hooks/pod.ts';
 import { capitalize } from '../model/format.js';
 import { attachmentsOf, fieldsOf } from '../model/values.js';
-import { listOf, textOf, textsOf, timeOf } from '../records/fields.ts';
+import { listOf, textOf, textsOf } from '../records/fields.ts';
 import { type Item, refOf, saveChanges } from '../records/items.ts';
 import { ConflictNotice, Fact, ItemActions, RouteDialog, WebLink } from '../records/parts.tsx';
 import { confirmDelete } from '../share/delete.tsx';
 import type { Context } from '../types.js';
+import type { Calendar, CalendarEvent } from './calendars.ts';
 import { eventForm, withoutOccurrence } from './edit.ts';
 import { editEvent, editOccurrence } from './form.tsx';
+import { reminderText, remindersOf } from './reminders.ts';
 import { ruleText } from './rule.ts';
 import { eventTitle, occurrenceAt, repeats, scheduleOf, seriesOf } from './schedule.ts';
-import type { Occurrence } from './schedule.ts';
+import { type Occurrence, replacedStart } from './schedule.ts';
 import { formatWall, parseWall } from './time.ts';
 import type { View } from './views.tsx';
 import { localZoneName } from './zones.ts';
 
-type Props = { item: Item; all: Item[]; at?: number; view: View };
+interface Props {
+  item: CalendarEvent;
+  all: CalendarEvent[];
+  calendars: Calendar[];
+  at?: number;
+  view: View;
+}
 
-export function EventDetails({ item, all, at, view }: Props) {
+export function EventDetails({ item, all, calendars, at, view }: Props) {
   const { fields, place } = item;
   const schedule = scheduleOf(fields);
   const start = (repeats(schedule) ? at : undefined) ?? schedule?.start ?? 0;
@@ -31,6 +39,7 @@ export function EventDetails({ item, all, at, view }: Props) {
     (zone) => schedule && zone && whenText(occurrenceAt(item, schedule, start, zone)),
   );
   const zone = textOf(fields.timeZone).replaceAll('_', ' ') || 'UTC';
+  const reminders = remindersOf(fields).map((it) => reminderText(it, fields.allDay === true));
   const url = textOf(fields.url);
   return (
     <RouteDialog title={eventTitle(fields)} back={view.link()}>
@@ -39,20 +48,21 @@ export function EventDetails({ item, all, at, view }: Props) {
         <Fact label="When">{here}</Fact>
         <Fact label={`In ${zone}`}>{zone !== 'UTC' && there !== here && there}</Fact>
         <Fact label="Repeats">{repeatText(item)}</Fact>
+        <Fact label="Reminders">{reminders.join('\n')}</Fact>
         <Fact label="Location">{textOf(fields.location)}</Fact>
         <Fact label="Status">{capitalize(textOf(fields.status).toLowerCase())}</Fact>
         <Fact label="Organizer">{people(fields.organizers)}</Fact>
         <Fact label="Guests">{people(fields.attendees)}</Fact>
         <Fact label="Link">{url && <WebLink url={url} />}</Fact>
         <Fact label="Description">{textOf(fields.description)}</Fact>
-        <Fact label="Calendar">{textOf(fields.calendar)}</Fact>
+        <Fact label="Calendar">{item.calendar.title}</Fact>
         <Fact label="Shared with">{place.space?.name}</Fact>
       </dl>
       <Dom
         render={() => attachmentList(place.backend, refOf(item), attachmentsOf(fields))}
         deps={[item]}
       />
-      <Actions item={item} all={all} at={start} view={view} />
+      <Actions {...{ item, all, calendars, view }} at={start} />
     </RouteDialog>
   );
 }
@@ -74,7 +84,7 @@ const people = (value: unknown) =>
     .map((person) => textsOf([person, fieldsOf(person).name, fieldsOf(person).address])[0])
     .join('\n');
 
-function Actions({ item, all, at, view }: Required<Props>) {
+function Actions({ item, all, calendars, at, view }: Required<Props>) {
   const context = usePod();
   const { main = item, edited } = seriesOf(item, all);
   const isSeries = repeats(scheduleOf(main.fields));
@@ -84,7 +94,7 @@ function Actions({ item, all, at, view }: Required<Props>) {
   const editOne = () =>
     isSeries && item === main
       ? editOccurrence(context, item, at, leave)
-      : editEvent(context, item, [], leave);
+      : editEvent(context, item, { edited: [], calendars }, leave);
   if (!isSeries) return <ItemActions {...{ item, title, back }} edit={editOne} />;
   const deleteAll = () =>
     confirmDelete(context, {
@@ -98,7 +108,7 @@ function Actions({ item, all, at, view }: Required<Props>) {
     await context.monitor.refresh();
     leave();
   };
-  const editAll = () => editEvent(context, main, edited, leave);
+  const editAll = () => editEvent(context, main, { edited, calendars }, leave);
   return (
     <ItemActions
       {...{ item, title, paths, back }}
@@ -115,7 +125,7 @@ async function skipOccurrence({ path, place: { backend } }: Item, item: Item, at
   const base = fieldsOf((await backend.call('data.get', { path })).document.fields);
   const schedule = scheduleOf(base);
   if (!schedule) throw new Error('This event no longer has a date.');
-  const fields = withoutOccurrence(schedule, timeOf(item.fields.recurrenceId) ?? at);
+  const fields = withoutOccurrence(schedule, replacedStart(item.fields, schedule) ?? at);
   // Saved as a text edit, which merges with another device's edit of other lines.
   if (await saveChanges(backend, path, base, fields)) {
     throw new Error('This event was changed just now. Try again.');

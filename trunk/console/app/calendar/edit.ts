@@ -1,9 +1,11 @@
 // Turns edits of events into the fields that the iCalendar export reads.
 
-import { changedFields, textOf, timeOf, timestamp, withoutBlanks } from '../records/fields.ts';
+import { changedFields, textOf, timestamp, withoutBlanks } from '../records/fields.ts';
 import type { Fields } from '../types.js';
+import { remindersOf } from './reminders.ts';
 import { expand, rulePart, withPart } from './rule.ts';
 import { listedStarts, repeats, ruleEnd, scheduleOf, timeFields, uidOf } from './schedule.ts';
+import { replacedStart } from './schedule.ts';
 import type { EventDocument, Schedule } from './schedule.ts';
 import { DAY_MS, compact, isoDate, isoTime, parseWall } from './time.ts';
 import { startOfDay, withoutProperties } from './time.ts';
@@ -36,6 +38,7 @@ export function eventForm(fields: Fields, localZone: string) {
     zone: isWall && !allDay ? '' : zone,
     rule: withPart(rule, 'UNTIL'),
     until: Number.isFinite(lastDay) ? isoDate(lastDay) : '',
+    reminders: remindersOf(fields),
   };
 }
 
@@ -50,8 +53,13 @@ export function withStart(form: EventForm, startDate: string, startTime: string)
 /** The fields that the user changed in `form`, which was opened on `base`. */
 export function eventChanges(base: Fields, form: EventForm, localZone: string): Fields {
   const old = eventForm(base, localZone);
-  const texts = ({ title, location, description }: EventForm) => ({ title, location, description });
-  const changes = changedFields(texts(old), texts(form));
+  const plain = ({ title, location, description, reminders }: EventForm) => ({
+    title,
+    location,
+    description,
+    reminders: [...new Set(reminders)],
+  });
+  const changes = changedFields(plain(old), plain(form));
   const edited = changedFields(old, form);
   if (![...TIME_INPUTS, 'rule', 'until'].some((name) => name in edited)) return changes;
   Object.assign(changes, times(base, form));
@@ -141,7 +149,7 @@ function movedStart(at: number, before: Schedule, after: Schedule) {
 export function followSeries(base: Fields, changes: Fields, edited: EventDocument[]) {
   const [before, after] = [scheduleOf(base), scheduleOf({ ...base, ...changes })];
   return edited.flatMap(({ path, fields }) => {
-    const at = timeOf(fields.recurrenceId);
+    const at = before && replacedStart(fields, before);
     if (!before || !after || at === undefined || !('recurrence' in changes)) return [];
     const moved = movedStart(at, before, after);
     if (moved === at) return [];

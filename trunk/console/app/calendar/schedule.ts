@@ -14,7 +14,7 @@ export interface EventDocument {
   id: string;
   path: string;
   fields: Fields;
-  space?: string;
+  calendar?: { key: string };
 }
 
 export interface Occurrence<E> {
@@ -33,6 +33,8 @@ export type Schedule = NonNullable<ReturnType<typeof scheduleOf>>;
 const OCCURRENCES_MAX = 1200;
 
 export const eventTitle = (fields: Fields) => textOf(fields.title) || 'Untitled';
+
+export const isOver = (fields: Fields) => /^(cancelled|completed)$/i.test(textOf(fields.status));
 
 /** The names of the fields for the start and, if this kind of entry has one, the end. */
 export function timeFields({ type, start }: Fields): [string, string?] {
@@ -62,14 +64,19 @@ export function scheduleOf(fields: Fields) {
 export const repeats = (schedule?: Schedule) =>
   Boolean(schedule && (schedule.rule || /^RDATE[;:]/m.test(schedule.lines)));
 
+/** The start of a timed series on one day of its own zone. */
+function startOn({ zone, start }: Schedule, day: number) {
+  const wall = toWall(zone, start);
+  return toInstant(zone, day + wall - startOfDay(wall));
+}
+
 /** The starts that the event lists in `EXDATE` or `RDATE`. */
 export function listedStarts(schedule: Schedule, name: string): number[] {
-  const wall = toWall(schedule.zone, schedule.start);
   const read = (text: string, zone?: string) => {
     const time = parseCompact(text);
     if (Number.isNaN(time)) return [];
     if (schedule.allDay) return startOfDay(time);
-    if (!text.includes('T')) return toInstant(schedule.zone, time + wall - startOfDay(wall));
+    if (!text.includes('T')) return startOn(schedule, time);
     if (schedule.isWall || text.includes('Z')) return time;
     return toInstant(zone ? zoneNamed(zone, schedule.definitions) : schedule.zone, time);
   };
@@ -90,8 +97,19 @@ export function ruleEnd({ rule, zone }: Schedule) {
 /** The export uses the document id if there is no UID. */
 export const uidOf = ({ id, fields }: EventDocument) => textOf(fields.uid) || id;
 
-const seriesKey = (event: EventDocument) =>
-  [event.space, textOf(event.fields.calendar), uidOf(event)].join('\n');
+const seriesKey = (event: EventDocument) => [event.calendar?.key, uidOf(event)].join('\n');
+
+/** The start of the occurrence that an edited one replaces. An all-day series goes by the date. */
+export function replacedStart(fields: Fields, series: Schedule) {
+  const at = timeOf(fields.recurrenceId);
+  if (at === undefined) return undefined;
+  // Exchange names a day by its midnight in a zone, and only the line has that local date. The line
+  // is outdated once the series has moved.
+  const { value = '' } = properties(textOf(fields.icalendar), 'RECURRENCE-ID')[0] ?? {};
+  const local = parseCompact(value);
+  if (series.allDay) return startOfDay(Math.abs(local - at) < DAY_MS && at % DAY_MS ? local : at);
+  return local === at && !value.includes('T') ? startOn(series, at) : at;
+}
 
 /** The repeating event that `event` belongs to, and its separately edited occurrences. */
 export function seriesOf<E extends EventDocument>(event: E, all: E[]) {
@@ -125,7 +143,7 @@ export function occurrences<E extends EventDocument>(
     const schedule = scheduleOf(event.fields);
     if (!schedule) continue;
     const others = event.fields.recurrenceId ? [] : (edited.get(seriesKey(event)) ?? []);
-    const replaced = new Set(others.map(({ fields }) => timeOf(fields.recurrenceId)));
+    const replaced = new Set(others.map(({ fields }) => replacedStart(fields, schedule)));
     try {
       // Two zones differ by at most 26 hours.
       const near = starts(schedule, from - schedule.length - 2 * DAY_MS, to + 2 * DAY_MS);

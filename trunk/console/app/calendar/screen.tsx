@@ -1,4 +1,4 @@
-// Calendar: a month or an agenda, in the browser's time zone.
+// Calendar: a month, a week or an agenda, in the browser's time zone.
 
 import { useMemo } from 'preact/hooks';
 import { Empty, Loaded, Notice, Page } from '../components/blocks.tsx';
@@ -7,16 +7,23 @@ import { usePod, useRoute } from '../hooks/pod.ts';
 import { type Item, chosenItem, keyOf, link, useItems } from '../records/items.ts';
 import { ImportLink } from '../records/parts.tsx';
 import { Warnings } from '../share/mark.tsx';
+import { BIRTHDAYS, birthdays } from './birthdays.ts';
+import type { CalendarEvent } from './calendars.ts';
 import { EventDetails } from './details.tsx';
+import { DueReminders } from './due.tsx';
 import { newEvent } from './form.tsx';
+import { CalendarList, type Visibility, useVisibility } from './list.tsx';
 import { eventTitle, occurrences, scheduleOf } from './schedule.ts';
+import { useCalendars } from './store.ts';
 import { DAY_MS, formatWall, isoDate, monthDays, parseWall } from './time.ts';
-import { startOfDay, startOfMonth } from './time.ts';
+import { startOfDay, startOfMonth, startOfWeek } from './time.ts';
 import { Agenda, Month, Undated, type View, eventLink } from './views.tsx';
+import { Week } from './week.tsx';
 import { localZoneName, toWall, zoneNamed } from './zones.ts';
 import './calendar.css';
 
 const AGENDA_DAYS = 30;
+const KINDS = { month: 'Month', week: 'Week', agenda: 'Agenda' };
 
 function viewOf(params: URLSearchParams): View {
   const zone = zoneNamed(localZoneName());
@@ -25,19 +32,23 @@ function viewOf(params: URLSearchParams): View {
   const day = Number.isNaN(named) ? today : named;
   const view = params.get('view') ?? undefined;
   const address: View['link'] = (more) => link('calendar', { view, day: isoDate(day), ...more });
-  return { zone, today, day, isAgenda: view === 'agenda', link: address };
+  const kind = view === 'week' || view === 'agenda' ? view : 'month';
+  return { zone, today, day, kind, link: address };
 }
 
 export function Calendar() {
   const context = usePod();
   const { params } = useRoute();
-  const state = useItems('events');
+  const state = useCalendars();
+  const contacts = useItems('contacts').value?.items;
+  const visibility = useVisibility();
   const view = viewOf(params);
-  const all = state.value?.items ?? [];
+  const { events: all = [], calendars = [] } = state.value ?? {};
   const chosen = chosenItem(all, params);
   const at = /^-?\d{1,14}$/.test(params.get('at') ?? '') ? Number(params.get('at')) : undefined;
+  const create = () => newEvent(context, view, calendars, visibility);
   const add = (
-    <Button kind="primary" icon="plus" onClick={() => newEvent(context, view)}>
+    <Button kind="primary" icon="plus" disabled={!state.value} onClick={create}>
       New event
     </Button>
   );
@@ -45,35 +56,43 @@ export function Calendar() {
     <Page title="Calendar" actions={add}>
       <Toolbar view={view} />
       <Warnings of={state.value?.warnings ?? []} />
-      <Loaded state={state}>{({ items }) => <Events items={items} view={view} />}</Loaded>
-      {chosen && <EventDetails item={chosen} all={all} at={at} view={view} />}
+      <Loaded state={state}>
+        {({ events }) => (
+          <>
+            <CalendarList calendars={calendars} visibility={visibility} />
+            <Events {...{ events, contacts, visibility, view }} />
+          </>
+        )}
+      </Loaded>
+      {chosen && <EventDetails item={chosen} {...{ all, calendars, at, view }} />}
     </Page>
   );
 }
 
 function Toolbar({ view }: { view: View }) {
-  const { day, isAgenda } = view;
+  const { day, kind } = view;
+  const days = daysOf(view);
   const to = (target: number) => view.link({ day: isoDate(target) });
-  const step = (by: number) => (isAgenda ? day + by * AGENDA_DAYS * DAY_MS : startOfMonth(day, by));
+  const step = (by: number) =>
+    kind === 'month' ? startOfMonth(day, by) : day + by * days.length * DAY_MS;
   const show = (name: string) => () => location.assign(view.link({ view: name }));
   const dates = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeZone: 'UTC' });
   return (
     <div class="actions calendar-bar">
       <h2 aria-live="polite">
-        {isAgenda
-          ? dates.formatRange(day, step(1) - DAY_MS)
-          : formatWall(day, { month: 'long', year: 'numeric' })}
+        {kind === 'month'
+          ? formatWall(day, { month: 'long', year: 'numeric' })
+          : dates.formatRange(days[0], days[days.length - 1])}
       </h2>
       <LinkButton icon="back" label="Earlier" href={to(step(-1))} />
       <LinkButton href={to(view.today)}>Today</LinkButton>
       <LinkButton icon="forward" label="Later" href={to(step(1))} />
       <div class="tabs">
-        <button aria-pressed={!isAgenda} onClick={show('')}>
-          Month
-        </button>
-        <button aria-pressed={isAgenda} onClick={show('agenda')}>
-          Agenda
-        </button>
+        {Object.entries(KINDS).map(([name, text]) => (
+          <button key={name} aria-pressed={name === kind} onClick={show(name)}>
+            {text}
+          </button>
+        ))}
       </div>
     </div>
   );
@@ -85,30 +104,49 @@ function firstWeekday() {
   return locale.getWeekInfo?.().firstDay ?? 1;
 }
 
-function Events({ items, view }: { items: Item[]; view: View }) {
-  const days = view.isAgenda
-    ? Array.from({ length: AGENDA_DAYS }, (_, index) => view.day + index * DAY_MS)
-    : monthDays(startOfMonth(view.day), firstWeekday());
-  const { found, unreadable } = useMemo(
-    () => occurrences(items, [days[0], days[0] + days.length * DAY_MS], view.zone),
-    [items, days[0], days.length, view.zone],
+function daysOf({ kind, day }: View) {
+  if (kind === 'month') return monthDays(startOfMonth(day), firstWeekday());
+  const [first, length] =
+    kind === 'week' ? [startOfWeek(day, firstWeekday()), 7] : [day, AGENDA_DAYS];
+  return Array.from({ length }, (_, index) => first + index * DAY_MS);
+}
+
+type Props = { events: CalendarEvent[]; contacts?: Item[]; visibility: Visibility; view: View };
+
+function Events({ events, contacts, visibility, view }: Props) {
+  const days = daysOf(view);
+  const all = useMemo(
+    () => occurrences(events, [days[0], days[0] + days.length * DAY_MS], view.zone),
+    [events, days[0], days.length, view.zone],
   );
+  const born = useMemo(() => birthdays(contacts ?? [], days), [contacts, days[0], days.length]);
+  const isShown = ({ calendar }: CalendarEvent) => visibility.shows(calendar.key);
+  const found = [
+    ...(visibility.shows(BIRTHDAYS.key) ? born : []),
+    ...all.found.filter(({ event }) => isShown(event)),
+  ];
+  const undated = events.filter((it) => isShown(it) && !scheduleOf(it.fields));
   return (
     <>
-      {unreadable.map((item) => (
+      <DueReminders {...{ events, isShown, view }} />
+      {all.unreadable.filter(isShown).map((item) => (
         <Notice key={keyOf(item)} tone="warn">
           <a href={eventLink(view, item)}>{eventTitle(item.fields)}</a> is not shown: its repeat
           rule is invalid or too frequent.
         </Notice>
       ))}
-      {!view.isAgenda && <Month days={days} found={found} view={view} />}
-      <Agenda days={view.isAgenda ? days : [view.day]} found={found} view={view} />
-      {view.isAgenda && found.length === 0 && (
+      {view.kind === 'month' && <Month days={days} found={found} view={view} />}
+      {view.kind === 'week' ? (
+        <Week days={days} found={found} view={view} />
+      ) : (
+        <Agenda days={view.kind === 'agenda' ? days : [view.day]} found={found} view={view} />
+      )}
+      {view.kind === 'agenda' && found.length === 0 && (
         <Empty icon="calendar" title={`Nothing planned in these ${AGENDA_DAYS} days`}>
-          {items.length === 0 && <ImportLink />}
+          {events.length === 0 && <ImportLink />}
         </Empty>
       )}
-      <Undated items={items.filter(({ fields }) => !scheduleOf(fields))} view={view} />
+      <Undated items={undated} view={view} />
     </>
   );
 }

@@ -23,9 +23,13 @@ export function startOfMonth(wall: number, later = 0) {
   return Date.UTC(date.getUTCFullYear(), date.getUTCMonth() + later);
 }
 
-/** The days of the whole weeks that cover a month. `firstWeekday` is 1 for Monday, up to 7. */
+/** `firstWeekday` is 1 for Monday, up to 7. */
+export const startOfWeek = (day: number, firstWeekday: number) =>
+  day - ((new Date(day).getUTCDay() - firstWeekday + 7) % 7) * DAY_MS;
+
+/** The days of the whole weeks that cover a month. */
 export function monthDays(month: number, firstWeekday: number) {
-  const first = month - ((new Date(month).getUTCDay() - firstWeekday + 7) % 7) * DAY_MS;
+  const first = startOfWeek(month, firstWeekday);
   const length = Math.ceil((startOfMonth(month, 1) - first) / DAY_MS / 7) * 7;
   return Array.from({ length }, (_, index) => first + index * DAY_MS);
 }

@@ -1,42 +1,50 @@
 // The month grid and the list of days.
 
-import { textOf, textsOf } from '../records/fields.ts';
+import { textsOf } from '../records/fields.ts';
 import { count } from '../model/format.js';
-import { type Item, keyOf } from '../records/items.ts';
+import { type Item, link } from '../records/items.ts';
 import { SharedMark } from '../share/mark.tsx';
-import { type Occurrence, eventTitle, overlaps } from './schedule.ts';
+import { BIRTHDAYS } from './birthdays.ts';
+import { type Occurrence, eventTitle, isOver, overlaps } from './schedule.ts';
 import { DAY_MS, formatWall, isoDate, startOfMonth } from './time.ts';
 import type { Zone } from './zones.ts';
 
 export interface View {
   zone: Zone;
   today: number;
-  /** The selected day of the month, or the first of the agenda. */
+  /** The selected day of the month or week, or the first of the agenda. */
   day: number;
-  isAgenda: boolean;
+  kind: 'month' | 'week' | 'agenda';
   /** The address of this view with other parameters. */
   link(params?: Record<string, string | undefined>): string;
 }
 
-type Props = { days: number[]; found: Occurrence<Item>[]; view: View };
+/** An event or a birthday. */
+type Entry = Item & { calendar: { key: string; title: string; color: string } };
+
+export type Props = { days: number[]; found: Occurrence<Entry>[]; view: View };
 
 const CELL_EVENTS_MAX = 3;
 
-export const eventLink = (view: View, { id, space }: Item, at?: number) =>
-  view.link({ id, space, at: at?.toString() });
+export const eventLink = (view: View, { id, space, calendar }: Entry, at?: number) =>
+  calendar === BIRTHDAYS
+    ? link('contacts', { id, space })
+    : view.link({ id, space, at: at?.toString() });
+
+export const tint = ({ color }: { color: string }) => ({ '--calendar': color });
+
+export const chipKey = ({ event, at }: Occurrence<Entry>) => `${event.space}/${event.path} ${at}`;
 
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: 'short', timeZone: 'UTC' });
 
-const dayName = (day: number) =>
+export const dayName = (day: number) =>
   formatWall(day, { weekday: 'long', month: 'long', day: 'numeric' });
 
-const onDay = (found: Occurrence<Item>[], day: number) =>
+export const onDay = (found: Occurrence<Entry>[], day: number) =>
   found.filter((it) => overlaps(it, day, day + DAY_MS));
 
-function title({ fields }: Item) {
-  const isOver = /^(cancelled|completed)$/i.test(textOf(fields.status));
-  return isOver ? <s>{eventTitle(fields)}</s> : eventTitle(fields);
-}
+const title = ({ fields }: Item) =>
+  isOver(fields) ? <s>{eventTitle(fields)}</s> : eventTitle(fields);
 
 export const Month = ({ days, found, view }: Props) => (
   <div class="card month">
@@ -65,17 +73,12 @@ function Cell({ day, found, view }: Omit<Props, 'days'> & { day: number }) {
         {new Date(day).getUTCDate()}
       </a>
       <span class="month-dots" aria-hidden="true">
-        {'•'.repeat(Math.min(found.length, CELL_EVENTS_MAX))}
+        {found.slice(0, CELL_EVENTS_MAX).map((entry) => (
+          <i key={chipKey(entry)} class="calendar-dot" style={tint(entry.event.calendar)} />
+        ))}
       </span>
-      {found.slice(0, CELL_EVENTS_MAX).map(({ event, at, from, allDay }) => (
-        <a
-          key={`${keyOf(event)} ${at}`}
-          class={`month-event clip${allDay ? ' good' : ''}`}
-          href={eventLink(view, event, at)}
-        >
-          {!allDay && from >= day && <span class="muted">{clock.format(from)} </span>}
-          {title(event)}
-        </a>
+      {found.slice(0, CELL_EVENTS_MAX).map((entry) => (
+        <Chip key={chipKey(entry)} {...{ entry, day, view }} />
       ))}
       {hidden > 0 && (
         <a class="month-event muted" href={view.link({ view: 'agenda', day: isoDate(day) })}>
@@ -86,10 +89,25 @@ function Cell({ day, found, view }: Omit<Props, 'days'> & { day: number }) {
   );
 }
 
+export function Chip({ entry, day, view }: { entry: Occurrence<Entry>; day: number; view: View }) {
+  const { event, at, from, allDay } = entry;
+  return (
+    <a
+      class={`month-event tinted clip${allDay ? ' whole' : ''}`}
+      style={tint(event.calendar)}
+      title={`${eventTitle(event.fields)} · ${event.calendar.title}`}
+      href={eventLink(view, event, at)}
+    >
+      {!allDay && from >= day && <span>{clock.format(from)} </span>}
+      <b>{title(event)}</b>
+    </a>
+  );
+}
+
 export function Agenda({ days, found, view }: Props) {
   const section = (day: number) => {
     const rows = onDay(found, day).map((it) => row(view, it.event, timesOn(day, it), it.at));
-    if (rows.length === 0 && view.isAgenda) return null;
+    if (rows.length === 0 && view.kind === 'agenda') return null;
     return (
       <section key={day} aria-label={dayName(day)}>
         <h3 class="record-heading">{`${day === view.today ? 'Today · ' : ''}${dayName(day)}`}</h3>
@@ -100,7 +118,7 @@ export function Agenda({ days, found, view }: Props) {
   return <>{days.map(section)}</>;
 }
 
-export const Undated = ({ items, view }: { items: Item[]; view: View }) =>
+export const Undated = ({ items, view }: { items: Entry[]; view: View }) =>
   items.length === 0 ? null : (
     <details>
       <summary class="record-heading">Without a date ({items.length})</summary>
@@ -115,16 +133,17 @@ function timesOn(day: number, { from, to, allDay }: Occurrence<Item>) {
   return [clock.format(from), to > from && to <= day + DAY_MS ? clock.format(to) : ''];
 }
 
-const row = (view: View, item: Item, [first, second]: string[], at?: number) => (
-  <a key={`${keyOf(item)} ${at}`} class="record-row" href={eventLink(view, item, at)}>
+const row = (view: View, item: Entry, [first, second]: string[], at?: number) => (
+  <a key={`${item.space}/${item.path} ${at}`} class="record-row" href={eventLink(view, item, at)}>
     <span class="agenda-time">
       {first}
       <small>{second}</small>
     </span>
+    <i class="calendar-dot" style={tint(item.calendar)} />
     <span class="grow">
       <strong class="clip">{title(item)}</strong>
       <small class="clip">
-        {textsOf([item.fields.location, item.fields.calendar]).join(' · ')}
+        {textsOf([item.fields.location, item.calendar.title]).join(' · ')}
       </small>
     </span>
     <SharedMark space={item.place.space} />

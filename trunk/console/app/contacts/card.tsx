@@ -1,82 +1,77 @@
-// One contact, with links that call, write and browse.
+// One contact, and the actions on it.
 
-import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
+import { Notice } from '../components/blocks.tsx';
+import { Button } from '../components/controls.tsx';
 import { readAttachments } from '../data/attachments.js';
 import { useLoad } from '../hooks/load.ts';
 import { usePod } from '../hooks/pod.ts';
+import { count } from '../model/format.js';
 import { attachmentsOf } from '../model/values.js';
 import { textsOf } from '../records/fields.ts';
 import { type Item, keyOf, link, refOf } from '../records/items.ts';
-import { ConflictNotice, Fact, ItemActions, WebLink } from '../records/parts.tsx';
+import { ConflictNotice, Fact, ItemActions } from '../records/parts.tsx';
 import { compareText } from '../records/text.ts';
 import { SharedMark } from '../share/mark.tsx';
-import type { Fields } from '../types.js';
 import { dataUrl } from '../ui/files.js';
 import { href } from '../ui/route.js';
-import { birthdayText, contactForm, contactName, entryText, labelOf } from './contact.ts';
-import { isGroup, relatedContacts } from './contact.ts';
+import { contactName, isGroup, relatedContacts, sortName } from './contact.ts';
+import { ContactFacts } from './facts.tsx';
 import { editContact } from './form.tsx';
+import { openMerge } from './merge.tsx';
 
-export function ContactCard({ item, all }: { item: Item; all: Item[] }) {
+type Props = { item: Item; all: Item[]; duplicates: Item[] };
+
+export function ContactCard({ item, all, duplicates }: Props) {
   const context = usePod();
   const { fields } = item;
-  const [contact, name] = [contactForm(fields), contactName(fields)];
+  const name = contactName(fields);
   const edit = () => editContact(context, item);
   const subtitle = isGroup(fields) ? ['Group'] : [fields.jobTitle, fields.organization];
   useLayoutEffect(() => void scrollTo(0, 0), []);
   return (
     <article class="contact stack">
       <header>
-        <Portrait item={item} name={name} />
+        <Portrait item={item} name={sortName(fields, 'given')} />
         <div class="grow">
           <h2>{name}</h2>
           <p class="muted">{subtitle.flatMap(textsOf).join(' · ')}</p>
           <SharedMark space={item.place.space} />
         </div>
       </header>
-      <ItemActions item={item} title={name} back={href('contacts')} edit={edit} />
+      <ItemActions item={item} title={name} back={href('contacts')} edit={edit}>
+        {!isGroup(fields) && (
+          <Button onClick={() => openMerge(context, { item, all, duplicates })}>Merge</Button>
+        )}
+      </ItemActions>
       <ConflictNotice item={item} />
-      <dl class="record-facts card padded">
-        {facts('Phone', contact.phones, (text) => (
-          <a href={`tel:${text.replace(/\s/g, '').replaceAll('#', '%23')}`}>{text}</a>
-        ))}
-        {facts('Email', contact.emails, (text) => (
-          <a href={`mailto:${encodeURIComponent(text).replace('%40', '@')}`}>{text}</a>
-        ))}
-        {facts('Address', contact.addresses, (text) => text)}
-        {facts('Website', contact.urls, (text) => (
-          <WebLink url={text} />
-        ))}
-        <Fact label="Nickname">{textsOf(fields.nicknames).join(', ')}</Fact>
-        <Fact label="Birthday">{birthdayText(contact.birthday) ?? contact.birthday}</Fact>
+      {duplicates.length > 0 && item.place.writable && (
+        <Notice tone="plain">
+          This may be the same person as {count(duplicates.length, 'other contact')}. Choose Merge
+          to compare them.
+        </Notice>
+      )}
+      <ContactFacts fields={fields}>
         <Related item={item} all={all} />
-        <Fact label="Tags">{contact.tags}</Fact>
-        <Fact label="Note">{contact.note}</Fact>
-      </dl>
+      </ContactFacts>
     </article>
   );
 }
 
 function Related({ item, all }: { item: Item; all: Item[] }) {
   const links = relatedContacts(item, all)
-    .map((other) => ({ other, name: contactName(other.fields) }))
-    .sort((a, b) => compareText(a.name, b.name))
-    .map(({ other, name }) => (
+    .map((other) => ({ other, key: sortName(other.fields, 'given') }))
+    .sort((a, b) => compareText(a.key, b.key))
+    .map(({ other }) => (
       <div key={keyOf(other)}>
-        <a href={link('contacts', { id: other.id, space: other.space })}>{name}</a>
+        <a href={link('contacts', { id: other.id, space: other.space })}>
+          {contactName(other.fields)}
+        </a>
       </div>
     ));
   const label = isGroup(item.fields) ? 'Members' : 'Groups';
   return <Fact label={label}>{links.length > 0 && links}</Fact>;
 }
-
-const facts = (kind: string, entries: Fields[], show: (text: string) => ComponentChildren) =>
-  entries.map((entry, index) => (
-    <Fact key={index} label={textsOf([kind, labelOf(entry)]).join(' · ')}>
-      {entryText(entry) && show(entryText(entry))}
-    </Fact>
-  ));
 
 export function Initials({ name }: { name: string }) {
   const [first, ...others] = name.match(/(?<=^|\s)\p{L}/gu) ?? ['#'];

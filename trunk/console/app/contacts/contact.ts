@@ -3,7 +3,9 @@
 import { capitalize } from '../model/format.js';
 import { fieldsOf } from '../model/values.js';
 import { changedFields, listOf, split, textOf, textsOf, withoutBlanks } from '../records/fields.ts';
+import { fold } from '../records/text.ts';
 import type { Fields } from '../types.js';
+import { hasDigits, queryDigits } from './phones.ts';
 
 export type EntryList = 'phones' | 'emails' | 'urls' | 'addresses';
 export type ContactForm = ReturnType<typeof contactForm>;
@@ -15,6 +17,10 @@ export const LABELS = new Map([
   ['work', 'Work'],
   ['fax', 'Fax'],
 ]);
+
+/** Forms of address, which some programs store as a part of the name. */
+const TITLES = /^((mr|mrs|ms|mx|miss|dr|prof|rev|sir|herr|frau|mme|mlle)\.?\s+)+/i;
+const SUFFIX = /,?\s+(jr|sr|esq|ii|iii|iv|ph\.?d|m\.?d)\.?$/i;
 
 const entriesOf = (value: unknown): Fields[] =>
   listOf(value).map((entry) => (typeof entry === 'string' ? { value: entry } : fieldsOf(entry)));
@@ -77,6 +83,33 @@ export function contactName(fields: Fields) {
   return [name, company, ...[...emails, ...phones].map(entryText)].find(Boolean) ?? 'No name';
 }
 
+/** The name without titles, starting with the given or the family name. */
+export function sortName(fields: Fields, by: 'given' | 'family') {
+  const { given, middle, family } = fieldsOf(fields.nameParts);
+  const hasParts = Boolean(given || family);
+  const full = hasParts ? textsOf([given, middle, family]).join(' ') : contactName(fields);
+  const name = full.trim().replace(TITLES, '').replace(SUFFIX, '');
+  if (!(hasParts || fields.name)) return name;
+  const [, last, first] = (!hasParts && /^([^\s,]+), (.+)$/.exec(name)) || [];
+  if (last) return by === 'given' ? `${first} ${last}` : `${last} ${first}`;
+  if (by === 'given') return name;
+  return `${textOf(family) || name.split(' ').at(-1)} ${name}`;
+}
+
+/** Equal for names that differ only in titles, word order, case, accents or punctuation. */
+export function nameKey(fields: Fields) {
+  if (!fields.name && !fields.nameParts) return '';
+  const words = fold(sortName(fields, 'given')).match(/[\p{L}\p{N}]+/gu) ?? [];
+  return words.sort().join(' ');
+}
+
+/** The contact's numbers that match `query`, if that is a phone number or a part of one. */
+export function phonesWith(fields: Fields, query: string) {
+  const digits = queryDigits(query);
+  const phones = digits ? entriesOf(fields.phones).map(entryText) : [];
+  return phones.filter((phone) => hasDigits(phone, digits));
+}
+
 export const isGroup = (fields: Fields) => fields.kind === 'group';
 
 /** The members of a group, or the groups of a person. A group names a member by UID or email. */
@@ -121,12 +154,19 @@ export function withLabel(entry: Fields, label: string): Fields {
   return withoutBlanks({ ...entry, types: textsOf([type, ...others]), label: type ? '' : label });
 }
 
-/** A vCard date in words, or `undefined` if it is none. Apple writes a missing year as 1604. */
+/** A vCard date, or `undefined` if it is none. Apple writes a missing year as 1604. */
+export function parseBirthday(text: string) {
+  const [, digits, ...rest] = /^(\d{4}|--)-?(\d\d)-?(\d\d)(?:T|$)/.exec(text.trim()) ?? [];
+  const [month, day] = rest.map(Number);
+  const year = ['--', '1604', '0000'].includes(digits) ? undefined : Number(digits);
+  const isValid = new Date(Date.UTC(year ?? 2000, month - 1, day)).getUTCMonth() === month - 1;
+  return isValid ? { year, month, day } : undefined;
+}
+
 export function birthdayText(text: string): string | undefined {
-  const [, year, month, day] = /^(\d{4}|--)-?(\d\d)-?(\d\d)(T|$)/.exec(text.trim()) ?? [];
-  const hasYear = year !== '--' && year !== '1604';
-  const date = new Date(Date.UTC(hasYear ? Number(year) : 2000, Number(month) - 1, Number(day)));
-  if (date.getUTCMonth() !== Number(month) - 1) return undefined;
+  const born = parseBirthday(text);
+  if (!born) return undefined;
+  const date = new Date(Date.UTC(born.year ?? 2000, born.month - 1, born.day));
   const shown = { timeZone: 'UTC', month: 'long', day: 'numeric' } as const;
-  return date.toLocaleDateString(undefined, { ...shown, year: hasYear ? 'numeric' : undefined });
+  return date.toLocaleDateString(undefined, { ...shown, year: born.year ? 'numeric' : undefined });
 }

@@ -29,7 +29,9 @@ interface Edit<F> {
   toForm(fields: Fields): F;
   /** Throws if the form is invalid. */
   toChanges(base: Fields, form: F): Fields;
-  onSaved?(id: string, base: Fields, changes: Fields): unknown;
+  /** The space for a new item, if the form chooses it. */
+  spaceOf?(form: F): string | undefined;
+  onSaved?(id: string, base: Fields, changes: Fields, form: F): unknown;
 }
 
 type Draft<F> = { id: string; base: Fields; form: F };
@@ -51,8 +53,11 @@ type EditorProps<F> = { edit: Edit<F>; stored: StoredDraft<Draft<F>>; close: () 
 function Editor<F>({ edit, stored, close }: EditorProps<F>) {
   const context = usePod();
   const restored = useMemo(() => stored.restore(), []);
-  const [{ id, base, form }, setDraft] = useState(
-    () => restored ?? { id: edit.id ?? newId(), base: edit.fields, form: edit.toForm(edit.fields) },
+  const [{ id, base, form }, setDraft] = useState(() =>
+    restored
+      ? // A draft of an earlier release lacks the newer inputs.
+        { ...restored, form: { ...edit.toForm(restored.base), ...restored.form } }
+      : { id: edit.id ?? newId(), base: edit.fields, form: edit.toForm(edit.fields) },
   );
   // Other people's values that the user was warned about, and may now replace.
   const [seen, setSeen] = useState<Fields>({});
@@ -63,7 +68,7 @@ function Editor<F>({ edit, stored, close }: EditorProps<F>) {
   };
   const save = async () => {
     const [path, changes] = [`${edit.collection}/${id}`, edit.toChanges(base, form)];
-    const { backend } = await placeOf(context.backend, edit.space);
+    const { backend } = await placeOf(context.backend, edit.spaceOf?.(form) ?? edit.space);
     if (!edit.id) await createItem(backend, path, { ...base, ...changes });
     const theirs = edit.id && (await saveChanges(backend, path, { ...base, ...seen }, changes));
     if (theirs) {
@@ -72,7 +77,7 @@ function Editor<F>({ edit, stored, close }: EditorProps<F>) {
         `This was changed while you edited it: ${describe(theirs)}. Save again to replace that.`,
       );
     }
-    await edit.onSaved?.(id, base, changes);
+    await edit.onSaved?.(id, base, changes, form);
     await context.monitor.refresh();
     close();
   };

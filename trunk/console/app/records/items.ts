@@ -16,23 +16,29 @@ export interface Item {
   path: string;
   fields: Fields;
   conflicts?: number;
+  createdMs?: number | null;
   space?: string;
   place: Place;
 }
 
 export function useItems(collection: string) {
   const { backend } = usePod();
+  return useLive(() => loadItems(backend, collection), [backend, collection]);
+}
+
+export function loadItems(backend: Backend, collection: string) {
   const load = async (place: Place) => {
     const { documents } = await place.backend.call('data.query', { collection });
-    return documents.map(({ path, fields, conflicts }) => ({
+    return documents.map(({ path, fields, conflicts, created_ms: createdMs }) => ({
       id: baseName(path),
       path,
       fields: fieldsOf(fields),
       conflicts,
+      createdMs,
       space: place.space?.id,
     }));
   };
-  return useLive(() => fromPlaces(backend, load), [backend, collection]);
+  return fromPlaces(backend, load);
 }
 
 export const keyOf = ({ space = '', id }: Item) => `${space}/${id}`;
@@ -46,7 +52,7 @@ export function link(screen: string, params: Record<string, string | undefined>)
 }
 
 /** The item that an address names. It is also found after it moved to or from a space. */
-export function chosenItem(items: Item[], params: URLSearchParams): Item | undefined {
+export function chosenItem<T extends Item>(items: T[], params: URLSearchParams): T | undefined {
   const named = items.filter(({ id }) => id === params.get('id'));
   return named.find(({ space = null }) => space === params.get('space')) ?? named[0];
 }

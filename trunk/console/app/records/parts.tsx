@@ -102,6 +102,8 @@ export const Fact = ({ label, children }: Parent<{ label: string }>) =>
   ) : null;
 
 interface ActionsProps {
+  /** Further buttons. */
+  children?: ComponentChildren;
   item: Item;
   title: string;
   /** The documents that are shared together. */
@@ -126,6 +128,7 @@ export function ItemActions({ item, title, paths = [item.path], back, ...on }: A
       <Button icon="spaces" onClick={() => shareNotes(context, { title, paths, space })}>
         Share
       </Button>
+      {on.children}
       <Button icon="trash" label="Delete" onClick={on.remove ?? remove} />
     </div>
   );

@@ -4,7 +4,7 @@ const collator = new Intl.Collator(undefined, { numeric: true });
 
 export const compareText = (left: string, right: string) => collator.compare(left, right);
 
-const fold = (text: string) => text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
+export const fold = (text: string) => text.normalize('NFD').replace(/\p{M}/gu, '').toLowerCase();
 
 /** Whether `texts` contain every word of `query`, ignoring case and accents. */
 export function matches(query: string, texts: string[]) {

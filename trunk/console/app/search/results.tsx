@@ -9,6 +9,7 @@ import { baseName, count } from '../model/format.js';
 import { Warnings } from '../share/mark.tsx';
 import type { Backend } from '../types.js';
 import { type Item, ItemRow, itemKey } from './item.tsx';
+import { findByPhone } from './phones.ts';
 
 const PAGE = 30;
 
@@ -38,8 +39,13 @@ async function search(backend: Backend, query: Query, offset: number, signal: Ab
   signal.throwIfAborted();
   const request = { ...query, ranked: true, offset, limit: PAGE };
   const page: Ranked = await backend.call('data.search', request, { signal });
-  const isShared = page.documents.some(({ space }) => space);
-  return { ...page, spaces: isShared ? (await backend.call('space.list', {})).spaces : [] };
+  const listed = new Set(page.documents.map(itemKey));
+  const byPhone = offset === 0 && !query.app ? await findByPhone(backend, query.words) : [];
+  const added = byPhone.filter((hit) => !listed.has(itemKey(hit)));
+  const documents: Ranked['documents'] = [...added, ...page.documents];
+  const isShared = documents.some(({ space }) => space);
+  const spaces = isShared ? (await backend.call('space.list', {})).spaces : [];
+  return { ...page, documents, added: added.length, spaces };
 }
 
 export function Results(query: Query) {
@@ -51,8 +57,8 @@ export function Results(query: Query) {
   shown.current = state.value ?? shown.current;
   if (state.error) return <ErrorNotice error={state.error} retry={state.reload} />;
   if (!shown.current) return <Loading />;
-  const { found, documents, spaces, approximate, unavailable = [] } = shown.current;
-  const total = `${count(found, 'result')}${approximate ? ' with a similar spelling' : ''}`;
+  const { found, added, documents, spaces, approximate, unavailable = [] } = shown.current;
+  const total = `${count(found + added, 'result')}${approximate ? ' with a similar spelling' : ''}`;
   const turn = (by: number) => {
     setPaging({ words, offset: offset + by });
     scrollTo(0, 0);
@@ -62,7 +68,9 @@ export function Results(query: Query) {
       <Warnings of={unavailable.map((name) => `Space ${name} could not be searched.`)} />
       <small role="status">{state.loading ? 'Searching…' : total}</small>
       <div class="card results" aria-busy={state.loading || undefined}>
-        {found === 0 && <Empty icon="search" title="Nothing found" detail="Try fewer words." />}
+        {found + added === 0 && (
+          <Empty icon="search" title="Nothing found" detail="Try fewer words." />
+        )}
         {documents.map((hit) => (
           <ItemRow
             key={itemKey(hit)}
