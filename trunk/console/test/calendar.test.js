@@ -121,7 +121,8 @@ test('an all-day series matches its exceptions by their local date', () => {
     [`;TZID=${NEW_YORK}:20270311T220000`, '12T03:00'],
     [';TZID=Pacific/Kiritimati:20270311T000000', '10T10:00'],
     [':20270311T180000', '11T18:00'],
-    [':20270311T000000Z', '11T00:00'],
+    [':20270310T230000Z', '10T23:00'],
+    [':20270311T120000Z', '11T12:00'],
   ];
   for (const [line, instant] of notations) {
     const moved = {

@@ -49,6 +49,19 @@ test('duplicates are one person in one place, not a household', () => {
   assert.deepEqual(sets.get(all[0]), new Set(all.slice(0, 3)));
 });
 
+test('a clear match needs the same name and a common number or address', () => {
+  const people = [
+    ['Mr. Doe', '905-555-1234'],
+    ['mr. doe', '+1 9055551234'],
+    ['Mrs. Doe', '905-555-1234'],
+    ['Mr. Doe', '555-0000'],
+    ['', '1'],
+    ['', '1'],
+  ];
+  const all = people.map(([name, phones]) => ({ fields: { name, phones } }));
+  assert.deepEqual(contacts.clearDuplicates(all), [all.slice(0, 2)]);
+});
+
 test('a merge joins equal values, and notes those that differ', () => {
   const merged = contacts.combine([
     { uid: 'a', name: 'Jo Doe', birthday: '--01-13', jobTitle: 'Baker', organization: ['Mill'] },

@@ -70,6 +70,7 @@ test('a family uses its calendars and contacts', { skip }, async (t) => {
   await t.test('duplicates merge, and can be restored', () => merge(world));
   await t.test('a deleted calendar takes its events to Trash', () => remove(world));
   await t.test('a reminder appears when it is due', () => remind(world));
+  await t.test('clear matches merge at once, also in a space', () => mergeAll(world));
   const long = { skip: LONG ? skipHttps : 'set RHIZOME_LONG=1' };
   await t.test('the phone app does the same', long, (t) => onPhone(t, world));
 });
@@ -252,6 +253,26 @@ async function remind({ pod, tab }) {
   await tab.control('Dismiss Play').waitFor();
 }
 
+async function mergeAll({ pod, tab }) {
+  const set = (id, fields, ...flags) => pod.run('data', 'set', `contacts/${id}`, JSON.stringify(fields), ...flags);
+  await set('band', { name: 'Band', kind: 'group', members: ['Al1', 'Bo2'] }, ...SPACE);
+  for (const uid of ['Al1', 'Al2', 'Bo1', 'Bo2']) {
+    await set(uid, { uid, name: uid.slice(0, 2), phones: [{ value: '555-0101' }], note: uid }, ...SPACE);
+  }
+  await tab.go('Contacts');
+  await tab.field('Duplicates (8)').check();
+  const question = await tab.openDialog('Merge clear matches', 'Merge 8 contacts into 3?');
+  await question.sees('Shared contacts are merged for');
+  await question.audit('merge-all');
+  await question.click('Merge');
+  await closed(tab);
+  await listed(tab, ['Kim Abel', 'Al', 'Band', 'Bo', 'Choir', JOHNS[0]]);
+  const shared = async (name) => (await findRecord(pod, 'contacts', name, ...SPACE)).fields;
+  const [al, bo, band] = [await shared('Al'), await shared('Bo'), await shared('Band')];
+  assert.deepEqual(al.note.split('\n').sort(), ['Al1', 'Al2']);
+  assert.deepEqual(new Set(band.members), new Set(['Al1', 'Bo2', al.uid, bo.uid]));
+}
+
 async function onPhone(t, { pod }) {
   const host = await startHost(t, await buildApp());
   const browser = await launchFor(t, host);
@@ -269,8 +290,10 @@ async function onPhone(t, { pod }) {
   await until('the event is synced', () => findRecord(pod, 'events', 'Swim'));
   const { fields } = await findRecord(pod, 'events', 'Swim');
   assert.deepEqual([fields.calendar, fields.reminders], ['Office', [15]]);
+  await pod.run('data', 'set', 'contacts/john', 'name=John Doe');
   await visit(phone, 'search?q=9055551234');
-  await phone.root.getByRole('link', { name: /John Doe/ }).first().click();
+  await phone.root.getByRole('link', { name: /John Doe/ }).click();
+  await phone.sees('the same person as 1 other contact');
   await phone.confirm('Merge', 'Merge contacts', 'Merge');
   await closed(phone);
   await phone.seesImage(phone.root.locator('article.contact img'));

@@ -64,6 +64,9 @@ export function scheduleOf(fields: Fields) {
 export const repeats = (schedule?: Schedule) =>
   Boolean(schedule && (schedule.rule || /^RDATE[;:]/m.test(schedule.lines)));
 
+/** Exchange names a day by its midnight in the organizer's zone. In UTC, the nearest one counts. */
+const namedDay = (time: number, isUtc: boolean) => startOfDay(isUtc ? time + DAY_MS / 2 - 1 : time);
+
 /** The start of a timed series on one day of its own zone. */
 function startOn({ zone, start }: Schedule, day: number) {
   const wall = toWall(zone, start);
@@ -75,7 +78,7 @@ export function listedStarts(schedule: Schedule, name: string): number[] {
   const read = (text: string, zone?: string) => {
     const time = parseCompact(text);
     if (Number.isNaN(time)) return [];
-    if (schedule.allDay) return startOfDay(time);
+    if (schedule.allDay) return namedDay(time, text.includes('Z'));
     if (!text.includes('T')) return startOn(schedule, time);
     if (schedule.isWall || text.includes('Z')) return time;
     return toInstant(zone ? zoneNamed(zone, schedule.definitions) : schedule.zone, time);
@@ -103,12 +106,12 @@ const seriesKey = (event: EventDocument) => [event.calendar?.key, uidOf(event)].
 export function replacedStart(fields: Fields, series: Schedule) {
   const at = timeOf(fields.recurrenceId);
   if (at === undefined) return undefined;
-  // Exchange names a day by its midnight in a zone, and only the line has that local date. The line
-  // is outdated once the series has moved.
+  // Only the line has the local date, but it is outdated once the series has moved.
   const { value = '' } = properties(textOf(fields.icalendar), 'RECURRENCE-ID')[0] ?? {};
   const local = parseCompact(value);
-  if (series.allDay) return startOfDay(Math.abs(local - at) < DAY_MS && at % DAY_MS ? local : at);
-  return local === at && !value.includes('T') ? startOn(series, at) : at;
+  if (!series.allDay) return local === at && !value.includes('T') ? startOn(series, at) : at;
+  const isCurrent = Math.abs(local - at) < DAY_MS && at !== startOfDay(at);
+  return isCurrent ? namedDay(local, value.includes('Z')) : namedDay(at, true);
 }
 
 /** The repeating event that `event` belongs to, and its separately edited occurrences. */

@@ -8,8 +8,14 @@ import { contactForm, entryText, isGroup, nameKey, sortName } from './contact.ts
 /** The last digits of a number, which are the same with and without a country code. */
 const PHONE_DIGITS = 9;
 
+type Contact = { fields: Fields; space?: string };
+
+/** The sets of contacts with the same name and a common number or email address. */
+export const clearDuplicates = <T extends Contact>(contacts: T[]) =>
+  [...new Set(findDuplicates(contacts, clearSigns).values())].map((set) => [...set]);
+
 /** Each contact that has duplicates in its own place, with those duplicates. */
-export function findDuplicates<T extends { fields: Fields; space?: string }>(contacts: T[]) {
+export function findDuplicates<T extends Contact>(contacts: T[], signs = likelySigns) {
   const pairs = contacts
     .filter(({ fields }) => !isGroup(fields))
     .flatMap((item) => signs(item.fields).map((sign) => ({ item, key: `${item.space} ${sign}` })));
@@ -26,16 +32,25 @@ export function findDuplicates<T extends { fields: Fields; space?: string }>(con
 }
 
 /** A household shares numbers and addresses, so those count only with the same first name. */
-function signs(fields: Fields) {
-  const { name, emails, phones } = contactForm(fields);
-  const given = name && fold(sortName(fields, 'given')).split(' ')[0];
-  const numbers = phones.map((it) => entryText(it).replace(/\D/g, '').slice(-PHONE_DIGITS));
-  const ways = [...emails.map((it) => entryText(it).toLowerCase()), ...numbers].filter(Boolean);
+function likelySigns(fields: Fields) {
+  const given = fields.name ? fold(sortName(fields, 'given')).split(' ')[0] : '';
   const [key, uid] = [nameKey(fields), textOf(fields.uid)];
   return [
     ...(key ? [`name ${key}`] : []),
     // Some programs number their cards from 1.
     ...(uid.length >= 16 ? [`uid ${uid}`] : []),
-    ...ways.map((way) => `way ${given} ${way}`),
+    ...ways(fields).map((way) => `way ${given} ${way}`),
   ];
+}
+
+/** Titles count here: Mr. and Mrs. Doe share a number, as may John Doe and John Doe Jr. */
+function clearSigns(fields: Fields) {
+  const name = fold(textOf(fields.name)).trim();
+  return name ? ways(fields).map((way) => `${name}\n${way}`) : [];
+}
+
+function ways(fields: Fields) {
+  const { emails, phones } = contactForm(fields);
+  const numbers = phones.map((it) => entryText(it).replace(/\D/g, '').slice(-PHONE_DIGITS));
+  return [...emails.map((it) => entryText(it).toLowerCase()), ...numbers].filter(Boolean);
 }

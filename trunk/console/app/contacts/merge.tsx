@@ -1,21 +1,22 @@
-// The dialog that merges contacts.
+// The dialogs that merge contacts.
 
 import { useMemo, useState } from 'preact/hooks';
 import { Notice } from '../components/blocks.tsx';
 import { Form } from '../components/controls.tsx';
 import { openDialog } from '../components/dialog.tsx';
 import { usePod } from '../hooks/pod.ts';
-import { newId } from '../model/documents.js';
 import { Check, Select } from '../records/editor.tsx';
-import { listOf, textsOf, timestamp } from '../records/fields.ts';
-import { type Item, link, loadItems } from '../records/items.ts';
+import { textsOf } from '../records/fields.ts';
+import { type Item, link } from '../records/items.ts';
+import { Fact } from '../records/parts.tsx';
 import { compareText } from '../records/text.ts';
-import { readFields } from '../share/move.ts';
+import { confirmAction } from '../share/confirm.tsx';
 import { everyoneIn } from '../share/people.ts';
-import type { Backend, Context, Fields } from '../types.js';
+import type { Context } from '../types.js';
 import { combine } from './combine.ts';
-import { contactForm, contactName, entryText, isGroup, relatedContacts } from './contact.ts';
+import { contactForm, contactName, entryText, isGroup } from './contact.ts';
 import { ContactFacts } from './facts.tsx';
+import { mergeContacts } from './store.ts';
 
 type Props = { item: Item; all: Item[]; duplicates: Item[] };
 
@@ -32,7 +33,7 @@ function summary({ fields }: Item) {
 }
 
 function Merge({ item, all, duplicates, close }: Props & { close: () => void }) {
-  const { backend, monitor } = usePod();
+  const { monitor } = usePod();
   const [listed, setListed] = useState(duplicates);
   const [chosen, setChosen] = useState(duplicates);
   const choose = (other: Item, isChosen: boolean) =>
@@ -55,15 +56,17 @@ function Merge({ item, all, duplicates, close }: Props & { close: () => void }) 
   };
   const save = async () => {
     if (chosen.length === 0) throw new Error('Choose a contact to merge with.');
-    const id = await mergeContacts(backend, [item, ...chosen]);
+    const id = await mergeContacts([item, ...chosen], all);
     await monitor.refresh();
     close();
     location.replace(link('contacts', { id, space: item.space }));
   };
   const { space } = item.place;
   const result = combine([item, ...chosen].map(({ fields }) => fields));
+  const work = [result.jobTitle, result.organization].flatMap(textsOf);
   return (
     <Form submit="Merge" onSubmit={save} onCancel={close}>
+      {space && <Notice tone="warn">They are merged for {everyoneIn(space)}.</Notice>}
       <p>Merge {summary(item)} with:</p>
       {listed.map((it) => (
         <Check
@@ -77,41 +80,45 @@ function Merge({ item, all, duplicates, close }: Props & { close: () => void }) 
         <Select label="Add a contact" options={[['', 'Choose…'], ...others]} value="" set={add} />
       )}
       <h3>Result: {contactName(result)}</h3>
-      <ContactFacts fields={result} />
+      <ContactFacts fields={result}>
+        <Fact label="Work">{work.join(' · ')}</Fact>
+      </ContactFacts>
       <p>
         Photos and groups are kept. The separate contacts go to Trash, where you can restore them.
       </p>
-      {space && <Notice tone="warn">They are merged for {everyoneIn(space)}.</Notice>}
     </Form>
   );
 }
 
-/**
- * Replaces contacts of one place with a new one, in one batch, and returns its id. The originals
- * are deleted unchanged and their groups still name them, so restoring them undoes the merge.
- */
-async function mergeContacts(root: Backend, items: Item[]) {
-  const [{ place }] = items;
-  const originals: Fields[] = [];
-  for (const { path } of items) originals.push(await readFields(place, path));
-  const large = originals.find(({ vcard = '' }) => typeof vcard !== 'string');
-  if (large) throw new Error(`The card of ${contactName(large)} is too large to merge.`);
-  const { items: all } = await loadItems(root, 'contacts');
-  const groups = new Set(
-    items.flatMap((item, at) => relatedContacts({ ...item, fields: originals[at] }, all)),
+/** Asks before merging each of `sets`. A set that fails stays as it is. */
+export function confirmMergeAll(context: Context, sets: Item[][], all: Item[]) {
+  const spaces = new Set(sets.flatMap(([{ place }]) => place.space ?? []));
+  const body = (
+    <>
+      <p>
+        Contacts with the same name and a common number or email address become one, with all their
+        values. The separate contacts go to Trash. Other duplicates stay for you to compare.
+      </p>
+      {[...spaces].map((space) => (
+        <Notice key={space.id} tone="warn">
+          Shared contacts are merged for {everyoneIn(space)}.
+        </Notice>
+      ))}
+    </>
   );
-  const [id, uid] = [newId(), crypto.randomUUID()];
-  const fields = { ...combine(originals), uid, modifiedAt: timestamp(Date.now()) };
-  await place.backend.call('data.batch', {
-    ops: [
-      { op: 'create', path: `contacts/${id}`, fields },
-      ...[...groups].map((group) => ({
-        op: 'update' as const,
-        path: group.path,
-        fields: { members: [...listOf(group.fields.members), uid] },
-      })),
-      ...items.map(({ path }) => ({ op: 'delete' as const, path })),
-    ],
+  const title = `Merge ${sets.flat().length} contacts into ${sets.length}?`;
+  const left = new Set(sets);
+  confirmAction(context, { title, submit: 'Merge', body }, async () => {
+    const groups = all.filter(({ fields }) => isGroup(fields));
+    const errors: unknown[] = [];
+    for (const set of left) {
+      await mergeContacts(set, groups).then(
+        () => left.delete(set),
+        (error: unknown) => errors.push(error),
+      );
+    }
+    if (errors.length === 0) return;
+    const reason = errors[0] instanceof Error ? errors[0].message : String(errors[0]);
+    throw new Error(`Merged ${sets.length - left.size} of ${sets.length}. ${reason}`);
   });
-  return id;
 }

@@ -14,8 +14,9 @@ import { usePreference } from '../shell/preference.ts';
 import { href } from '../ui/route.js';
 import { ContactCard, Initials } from './card.tsx';
 import { contactName, isGroup, phonesWith, searchTexts, sortName } from './contact.ts';
-import { findDuplicates } from './duplicates.ts';
+import { clearDuplicates, findDuplicates } from './duplicates.ts';
 import { editContact } from './form.tsx';
+import { confirmMergeAll } from './merge.tsx';
 import './contacts.css';
 
 export function Contacts() {
@@ -112,6 +113,7 @@ function List({ items, query, chosen, sets }: ListProps) {
             set={setOnlyDuplicates}
           />
         )}
+        {onlyDuplicates && <MergeAll duplicates={sets} all={items} />}
       </div>
       {found.length === 0 && <Empty icon="search" title="No contact matches" />}
       <div class="items">
@@ -119,4 +121,11 @@ function List({ items, query, chosen, sets }: ListProps) {
       </div>
     </>
   );
+}
+
+function MergeAll({ duplicates, all }: { duplicates: ListProps['sets']; all: Item[] }) {
+  const context = usePod();
+  const sets = useMemo(() => clearDuplicates([...duplicates.keys()]), [duplicates]);
+  if (sets.length === 0) return null;
+  return <Button onClick={() => confirmMergeAll(context, sets, all)}>Merge clear matches</Button>;
 }
