@@ -214,3 +214,19 @@ test('a reminder is due until its event ends', () => {
   assert.equal(due('09:00', { status: 'CANCELLED' }), '');
   assert.equal(due('09:10', { end: WEEKLY.start, reminders: [0] }), '09:00');
 });
+
+test('the alarms of an event without the field are its reminders', () => {
+  const alarms = [
+    'TRIGGER:-PT10M',
+    'trigger;related=start:-P1DT2H',
+    'TRIGGER:PT0S',
+    'TRIGGER;VALUE=DURATION:PT9H',
+    'TRIGGER:-PT600S',
+    'TRIGGER;RELATED=END:-PT5M',
+    'TRIGGER;VALUE=DATE-TIME:20270308T080000Z',
+    'TRIGGER:-PT7M\nACTION:NONE',
+  ];
+  const icalendar = alarms.map((lines) => `BEGIN:VALARM\n${lines}\nEND:VALARM\n`).join('');
+  assert.deepEqual(calendar.remindersOf({ ...WEEKLY, icalendar }), [10, 1560, 0, -540]);
+  assert.deepEqual(edit({ ...WEEKLY, icalendar }, { reminders: [] }), { reminders: [] });
+});

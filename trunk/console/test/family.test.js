@@ -145,7 +145,7 @@ async function share({ pod, tab }) {
   const editor = await tab.dialog('Zoo').openDialog('Edit', 'Edit event');
   await editor.click('Remove Reminder 2', 'Remove Reminder', 'Save');
   await closed(tab);
-  assert.deepEqual((await zoo()).reminders ?? [], []);
+  assert.deepEqual((await zoo()).reminders, []);
 }
 
 async function week({ tab }) {

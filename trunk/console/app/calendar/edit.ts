@@ -174,6 +174,8 @@ export function detachedOccurrence(event: EventDocument, schedule: Schedule, at:
     recurrence: undefined,
     attachments: undefined,
     original: undefined,
+    davLayout: undefined,
+    formerStarts: undefined,
     icalendar: withoutProperties(schedule.lines, 'RRULE', 'RDATE', 'EXDATE'),
   });
 }

@@ -1,7 +1,7 @@
 // The field `reminders`: minutes before an event's start.
 
 import { count } from '../model/format.js';
-import { listOf } from '../records/fields.ts';
+import { listOf, textOf } from '../records/fields.ts';
 import type { Fields } from '../types.js';
 import { type Occurrence, isOver } from './schedule.ts';
 import { formatWall } from './time.ts';
@@ -13,8 +13,26 @@ const MINUTE_MS = 60_000;
 /** How long a reminder stays after it is due, even if the event has ended. */
 const GRACE_MS = 15 * MINUTE_MS;
 
-export const remindersOf = (fields: Fields) =>
-  listOf(fields.reminders).filter((it): it is number => Number.isInteger(it));
+const UNIT_S = new Map(Object.entries({ W: 604_800, D: 86_400, H: 3600, M: 60, S: 1 }));
+
+/** The `VALARM` lines count if there are any, because earlier releases write only those. */
+export function remindersOf(fields: Fields) {
+  const alarms = textOf(fields.icalendar).match(/^BEGIN:VALARM$.*?^END:VALARM$/gims);
+  const all = alarms?.map((it) => minutesOf(it, Boolean(fields.start))) ?? listOf(fields.reminders);
+  return [...new Set(all)].filter((it): it is number => Number.isInteger(it));
+}
+
+/** `undefined` for an alarm that is silent, at a fixed time, or relative to the end. */
+function minutesOf(alarm: string, hasStart: boolean) {
+  const text = alarm.toUpperCase();
+  const [, parameters, sign, length] = /^TRIGGER(.*):([+-]?)P([\dWDTHMS]+)\s*$/m.exec(text) ?? [];
+  const isFromEnd = hasStart && /RELATED="?END/.test(parameters);
+  if (!length || isFromEnd || /^ACTION:NONE/m.test(text)) return undefined;
+  const parts = [...length.matchAll(/(\d+)([WDHMS])/g)];
+  const seconds = parts.reduce((sum, [, n, unit]) => sum + Number(n) * (UNIT_S.get(unit) ?? 0), 0);
+  const minutes = Math.floor(seconds / 60);
+  return sign === '-' ? minutes : 0 - minutes;
+}
 
 /** The first is the default. An all-day event starts at midnight, so its choices are earlier. */
 export const reminderChoices = (allDay: boolean) =>

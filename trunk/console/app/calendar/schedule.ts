@@ -62,7 +62,7 @@ export function scheduleOf(fields: Fields) {
 }
 
 export const repeats = (schedule?: Schedule) =>
-  Boolean(schedule && (schedule.rule || /^RDATE[;:]/m.test(schedule.lines)));
+  Boolean(schedule && (schedule.rule || /^RDATE[;:]/im.test(schedule.lines)));
 
 /** Exchange names a day by its midnight in the organizer's zone. In UTC, the nearest one counts. */
 const namedDay = (time: number, isUtc: boolean) => startOfDay(isUtc ? time + DAY_MS / 2 - 1 : time);

@@ -46,12 +46,12 @@ export function parseCompact(text: string) {
 
 /** The properties called `name` in the unfolded lines that an import stores. */
 export function properties(lines: string, name: string) {
-  const pattern = new RegExp(`^${name}(;(?:"[^"\\n]*"|[^:"\\n])*)?:(.*)$`, 'gm');
+  const pattern = new RegExp(`^${name}(;(?:"[^"\\n]*"|[^:"\\n])*)?:(.*)$`, 'gim');
   return [...lines.matchAll(pattern)].map(([, parameters = '', value]) => ({
-    zone: /;TZID=("[^"]*"|[^;]*)/.exec(parameters)?.[1].replaceAll('"', ''),
+    zone: /;TZID=("[^"]*"|[^;]*)/i.exec(parameters)?.[1].replaceAll('"', ''),
     value: value.trim(),
   }));
 }
 
 export const withoutProperties = (lines: string, ...names: string[]) =>
-  lines.replace(new RegExp(`^(${names.join('|')})[;:].*\\n?`, 'gm'), '');
+  lines.replace(new RegExp(`^(${names.join('|')})[;:].*\\n?`, 'gim'), '');

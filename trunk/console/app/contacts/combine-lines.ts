@@ -33,7 +33,7 @@ const LINE = /^(?:([^.;:]+)\.)?([^;:]+)(;(?:"[^"]*"|[^:"])*)?:(.*)$/s;
 /** Stands for the content of an entry of `attachments`. */
 const ATTACHMENT = /rhizome-attachment:(\d+)$/;
 
-const isVersion4 = ({ vcard }: Fields) => /^VERSION:4/m.test(textOf(vcard));
+const isVersion4 = ({ vcard }: Fields) => /^VERSION:4/im.test(textOf(vcard));
 
 /** `combined` has the fields of the result, whose attachments are those of `contacts` in order. */
 export function combineLines(contacts: Fields[], combined: Fields) {
@@ -70,7 +70,7 @@ export function combineLines(contacts: Fields[], combined: Fields) {
 const parse = (text: string): Line[] =>
   text.split(/\r?\n/).flatMap((line) => {
     const [, group = '', name, parameters = '', value] = LINE.exec(line) ?? [];
-    return name ? { group, name: name.toUpperCase(), parameters, value } : [];
+    return name ? { group: group.toUpperCase(), name: name.toUpperCase(), parameters, value } : [];
   });
 
 const isAnnotation = ({ group, name }: Line) => group !== '' && ANNOTATION.test(name);

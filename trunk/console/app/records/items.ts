@@ -57,9 +57,15 @@ export function chosenItem<T extends Item>(items: T[], params: URLSearchParams):
   return named.find(({ space = null }) => space === params.get('space')) ?? named[0];
 }
 
+/** An empty `reminders` stays: it removes the alarms of an event that lacks the field. */
+const toStore = ({ reminders, ...fields }: Fields): Fields => ({
+  ...withoutBlanks(fields),
+  ...(reminders !== undefined && { reminders }),
+});
+
 export async function createItem(backend: Backend, path: string, fields: Fields) {
   const modifiedAt = timestamp(Date.now());
-  await backend.call('data.set', { path, fields: withoutBlanks({ ...fields, modifiedAt }) });
+  await backend.call('data.set', { path, fields: toStore({ ...fields, modifiedAt }) });
 }
 
 /**
@@ -69,7 +75,7 @@ export async function createItem(backend: Backend, path: string, fields: Fields)
 export async function saveChanges(backend: Backend, path: string, base: Fields, changes: Fields) {
   const loaded = Object.fromEntries(Object.keys(changes).map((name) => [name, base[name]]));
   const { collisions, current } = await backend
-    .call('data.save', { path, base: loaded, fields: withoutBlanks(changes) })
+    .call('data.save', { path, base: loaded, fields: toStore(changes) })
     .catch((error: unknown) => {
       if (!hasCode(error, 'not-found')) throw error;
       throw new Error('This was deleted or moved while you edited it. Look for it in Trash.');
