@@ -106,7 +106,7 @@ async function rename({ pod, tab, dav }) {
   await form.field('Colour').selectOption('Red');
   await form.click('Save');
   await tab.field('Office').waitFor();
-  assert.equal(await colorOf(tab, 'Review'), 'rgb(229, 72, 77)');
+  await until('the event is red', async () => (await colorOf(tab, 'Review')) === 'rgb(229, 72, 77)');
   const { calendarId, calendar: name } = (await findRecord(pod, 'events', 'Review')).fields;
   assert.equal(name, 'Office');
   await chip(tab, 'Bins').first().click();
