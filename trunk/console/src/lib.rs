@@ -19,6 +19,7 @@ mod session;
 mod subscription;
 mod transfers;
 mod tunnel;
+mod vault;
 
 use axum::Router;
 use axum::middleware::from_fn_with_state;

@@ -1,7 +1,7 @@
 //! The methods that the owner token may call: those whose policy allows it, and the console's own.
 
 use crate::picker::Purpose;
-use crate::{Site, changes, diff, pins, session};
+use crate::{Site, changes, diff, pins, session, vault};
 use axum::body::Bytes;
 use axum::http::{HeaderMap, HeaderValue};
 use futures_util::stream::{self, BoxStream, StreamExt};
@@ -32,6 +32,8 @@ const PING: &str = "console.ping";
 const LINK: &str = "console.link";
 const FOLDER_PICK: &str = "console.folder.pick";
 const FOLDER_ADD: &str = "console.folder.add";
+const FOLDER_IS_VAULT: &str = "console.folder.is_vault";
+const FOLDER_NOTES: &str = "console.folder.notes";
 const SITE_PUBLISH: &str = "console.site.publish";
 const PIN_HISTORY: &str = "console.pin.history";
 const PIN_EXPORT: &str = "console.pin.export";
@@ -78,6 +80,7 @@ pub(crate) fn names(site: &Site) -> Vec<&'static str> {
     let mut names: Vec<_> = policy::for_console().map(|(name, _)| name).collect();
     names.extend([DIFF, QR, STORAGE, WATCH, PING, LINK, FOLDER_PICK, FOLDER_ADD, SITE_PUBLISH]);
     names.extend([PIN_HISTORY, PIN_EXPORT]);
+    names.extend([FOLDER_IS_VAULT, FOLDER_NOTES]);
     names.extend(site.exporter().map(|_| EXPORT));
     names
 }
@@ -107,6 +110,15 @@ pub(crate) async fn call(
             let request = pins::export(&request)?;
             call_with_file(site, caller, PinExport::NAME, "/to", request).await
         }
+        (_, FOLDER_IS_VAULT) => {
+            let dir = text(&request, "dir")?;
+            if vault::synced_folder(&caller, dir).await?.is_none() {
+                site.console().picker.check(Purpose::Sync, dir)?;
+            }
+            let is_vault = block_in_place(|| vault::is_vault(dir.as_ref()));
+            Ok(success(name, json!({ "is_vault": is_vault })))
+        }
+        (_, FOLDER_NOTES) => vault::show_in_notes(caller, text(&request, "dir")?).await,
         _ => call_own(site, caller, name, request).await,
     }
 }

@@ -31,3 +31,4 @@ mod shared;
 mod small_pods;
 mod unrelated;
 mod unsaved;
+mod vaults;

@@ -2,7 +2,7 @@
 
 use crate::decode::{DecodeError, Reader};
 use crate::path::nfc;
-use crate::{FORMAT_VERSION, FolderId, NAME_BYTES_MAX};
+use crate::{FORMAT_VERSION, FolderId, NAME_BYTES_MAX, NoteScope};
 use rhizome_schema::{Fields, Value};
 use std::fmt;
 
@@ -33,6 +33,8 @@ pub struct Folder {
     pub name: FolderName,
     /// Whether its Markdown files are the documents of `notes`.
     pub notes: bool,
+    /// Whether it holds only the notes that name it, because another folder was a vault first.
+    pub separate_notes: bool,
     /// The retention that the user chose, if any. See [`KEEP_DAYS_DEFAULT`].
     pub keep_days: Option<u32>,
     /// How often it was deleted or undeleted. It only grows, and is odd while it is deleted.
@@ -83,6 +85,7 @@ impl Folder {
             origin: name.clone(),
             name,
             notes: false,
+            separate_notes: false,
             keep_days: None,
             deletions: 0,
             purged: false,
@@ -93,6 +96,15 @@ impl Folder {
     #[must_use]
     pub fn id(&self) -> FolderId {
         FolderId::of(&self.origin)
+    }
+
+    /// The notes that it holds, if it is a vault.
+    #[must_use]
+    pub fn note_scope(&self) -> Option<NoteScope> {
+        self.notes.then(|| match self.separate_notes {
+            true => NoteScope::Separate(self.id()),
+            false => NoteScope::Main,
+        })
     }
 
     /// Whether it is deleted, permanently or not.
@@ -121,6 +133,9 @@ impl Folder {
         if self.notes {
             fields.insert("notes".to_owned(), Value::Bool(true));
         }
+        if self.separate_notes {
+            fields.insert("separate_notes".to_owned(), Value::Bool(true));
+        }
         if let Some(days) = self.keep_days {
             fields.insert("keep_days".to_owned(), Value::Int(days.into()));
         }
@@ -143,6 +158,7 @@ impl Folder {
             name: label.unwrap_or_else(|| origin.clone()),
             origin,
             notes: reader.flag("notes"),
+            separate_notes: reader.flag("separate_notes"),
             keep_days: count("keep_days").filter(|days| (1..=KEEP_DAYS_MAX).contains(days)),
             deletions: count("deletions").unwrap_or(0),
             purged: reader.flag("purged"),

@@ -105,7 +105,8 @@ impl FileId {
     /// id as its own.
     #[must_use]
     pub fn of_note(id: &str) -> Self {
-        id.parse().unwrap_or_else(|_| Self(derive("rhizome note file id v1", &[id.as_bytes()])))
+        let derived = |_| Self(derive("rhizome note file id v1", &[id.as_bytes()]));
+        crate::NoteScope::split(id).1.parse().unwrap_or_else(derived)
     }
 
     /// The id of the conflict copy that is made from `version`. It is the same on every device.

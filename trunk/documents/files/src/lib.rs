@@ -13,6 +13,7 @@ mod expired;
 mod folder;
 mod hidden;
 mod id;
+mod note_scope;
 mod path;
 mod safe_path;
 mod version;
@@ -25,6 +26,7 @@ pub use folder::{
 };
 pub use hidden::{is_hidden, unhidden};
 pub use id::{Digest, FileId, FolderId, IdError, VersionId, derive as derive_id};
+pub use note_scope::NoteScope;
 pub use path::{PATH_BYTES_MAX, PathError, RelPath, STATE_DIRECTORY, nfc};
 pub use rhizome_schema::BlobRef;
 pub use safe_path::{UnsafePath, safe_path};

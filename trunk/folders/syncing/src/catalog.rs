@@ -7,7 +7,7 @@ use crate::store::is_conflict_copy;
 use crate::worker::View;
 use rhizome_api::folder::{FolderStatus, HeldDeletions, Phase, State};
 use rhizome_api::{ApiError, Problem, word};
-use rhizome_files::{Folder, Kind, NOTES};
+use rhizome_files::{Folder, Kind, NOTES, NoteScope};
 use rhizome_handlers::files::{Versions, all_folders, folder_info};
 use rhizome_home::blocking::block_in_place;
 use rhizome_node::collection::expiry;
@@ -144,7 +144,11 @@ impl Known {
             (id.clone(), space.map_or(id, |space| &space.name).clone())
         };
         Self {
-            folder: Folder { notes: entry.notes, ..entry.new_folder() },
+            folder: Folder {
+                notes: entry.notes,
+                separate_notes: entry.separate_notes,
+                ..entry.new_folder()
+            },
             space: entry.space.as_ref().map(named),
             replica: None,
             entry: Some(entry.clone()),
@@ -211,8 +215,8 @@ impl Known {
                 }
             })?;
             conflicts.describe(&mut status);
-            if self.folder.notes {
-                block_in_place(|| count_notes(replica, &mut status))?;
+            if let Some(scope) = self.folder.note_scope() {
+                block_in_place(|| count_notes(replica, scope, &mut status))?;
             }
         }
         Ok(status)
@@ -220,9 +224,16 @@ impl Known {
 }
 
 /// Adds a vault's notes, which have no current versions.
-fn count_notes(replica: &Identity, status: &mut FolderStatus) -> Result<(), ApiError> {
+fn count_notes(
+    replica: &Identity,
+    scope: NoteScope,
+    status: &mut FolderStatus,
+) -> Result<(), ApiError> {
     let notes = rhizome_request::collection(NOTES)?;
-    Walk::new(replica.handle.index(), DEFAULT_APP, Some(&notes), None).each(|_, record| {
+    Walk::new(replica.handle.index(), DEFAULT_APP, Some(&notes), None).each(|path, record| {
+        if NoteScope::of(path.id()) != scope {
+            return true;
+        }
         let length = |name: &str| match record.value.as_ref().and_then(|fields| fields.get(name)) {
             Some(Value::Text(text)) => text.len() as u64,
             _ => 0,

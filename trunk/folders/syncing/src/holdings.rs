@@ -174,11 +174,13 @@ fn findings(node: &Node, known: &Known) -> Vec<Finding> {
     findings
 }
 
-/// Linking, or adding vaults offline, can leave two in one replica. They share the notes but not
+/// Linking, or adding vaults offline, can leave two main vaults. They share the notes but not
 /// their other files, so every device is told to use the first by name.
 fn second_vault(one: &Known, all: &[Known]) -> Option<Finding> {
     let entry = one.entry.as_ref().filter(|_| one.folder.notes)?;
-    let first = all.iter().find(|it| it.folder.notes && it.space_id() == one.space_id());
+    let scope = one.folder.note_scope();
+    let first =
+        all.iter().find(|it| it.folder.note_scope() == scope && it.space_id() == one.space_id());
     let first = first.filter(|first| first.folder.name != one.folder.name)?;
     let detail = format!("{}: the folder {} also holds the notes", one.label(), first.label());
     let action = format!(

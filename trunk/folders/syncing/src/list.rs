@@ -40,6 +40,9 @@ pub(crate) struct Entry {
     /// Whether the folder held the notes when it was added, in case its document vanishes.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub notes: bool,
+    /// Likewise, whether those were only its own notes.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub separate_notes: bool,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub only: Vec<RelPath>,
     #[serde(default, skip_serializing_if = "Not::not")]

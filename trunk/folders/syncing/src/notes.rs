@@ -36,7 +36,7 @@ use files::Files;
 use ledger::{Ledger, Output};
 use rhizome_api::{ApiError, Problem};
 use rhizome_directory::state;
-use rhizome_files::{BlobRef, Digest, ExpiredVersion, RelPath, Version, VersionId};
+use rhizome_files::{BlobRef, Digest, ExpiredVersion, NoteScope, RelPath, Version, VersionId};
 use rhizome_folder::{Change, Lookup, Status, Store, StoreError, Update};
 use rhizome_home::blocking::lock;
 use rhizome_home::clock;
@@ -86,10 +86,11 @@ impl VaultWatch {
 }
 
 impl Vault {
-    /// Opens the vault of a replica. `wake` is notified whenever a note changes. Without
+    /// Opens a vault of a replica. `wake` is notified whenever a note changes. Without
     /// `ledger_file` it writes nothing.
     pub fn open(
         replica: Arc<Identity>,
+        scope: NoteScope,
         runtime: runtime::Handle,
         wake: Arc<Notify>,
         inner: Box<dyn Store + Send>,
@@ -98,7 +99,7 @@ impl Vault {
         let stored = ledger_file.as_deref().map(state::load).transpose();
         let stored = stored.map_err(|error| ApiError::from_error(Problem::LOCAL_FILE, &error))?;
         Ok(Self {
-            notes: Notes::open(replica, runtime, wake, ledger_file.is_none())?,
+            notes: Notes::open(replica, scope, runtime, wake, ledger_file.is_none())?,
             files: Files::new(inner),
             catalog: Catalog::default(),
             ledger: Ledger::load(&stored.unwrap_or_default(), clock::now_ms()),

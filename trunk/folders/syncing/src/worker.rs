@@ -178,10 +178,10 @@ fn step(
     if !entry_upkeep::follow(node, &replica, entry)? {
         return Ok(None);
     }
-    let config = session::prepare(&replica, entry)?;
-    let mut session = match session.filter(|session| session.suits(&replica, entry, &config)) {
+    let (config, scope) = session::prepare(&replica, entry)?;
+    let mut session = match session.filter(|session| session.suits(&replica, entry, scope)) {
         Some(session) => session,
-        None => Box::new(Session::open(node, worker, entry, replica, config.clone())?),
+        None => Box::new(Session::open(node, worker, entry, replica, config.clone(), scope)?),
     };
     session.round(node, worker, config, inbox);
     if session.only() != entry.only {

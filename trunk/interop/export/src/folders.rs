@@ -9,7 +9,7 @@ use rhizome_api::data::{ExportDocument, ExportEvent, ExportRequest, GetRequest};
 use rhizome_api::files::{Entry, Kind, ListRequest, Page, ReadRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{self as api, ApiError, Empty, Problem};
-use rhizome_files::{APP, FOLDERS as FOLDER_DOCUMENTS, NOTES, PATH_BYTES_MAX, RelPath};
+use rhizome_files::{APP, FOLDERS as FOLDER_DOCUMENTS, NOTES, NoteScope, PATH_BYTES_MAX, RelPath};
 use rhizome_home::client::{Client, Next};
 use rhizome_import::{disk_path, note_path, note_text};
 use rhizome_request::DEFAULT_APP;
@@ -145,7 +145,7 @@ pub(super) async fn write(
     for folder in folders {
         let mut sources = list(client, &folder.id, "", None).await?;
         if folder.notes {
-            add_notes(client, "", None, &mut sources).await?;
+            add_notes(client, &folder.id, "", None, &mut sources).await?;
         }
         let to = copier.directory(&format!("{FOLDERS}/{}", folder.name))?;
         let contents = PodContents { client, folder: &folder.id };
@@ -183,7 +183,7 @@ pub async fn list(
     }
 }
 
-/// Adds the notes of a vault that are at or below `path`, unless a version has their path.
+/// Adds the notes of the vault `folder` that are at or below `path`, unless a version has their path.
 ///
 /// With `at_ms` it adds only notes that have not changed since, and returns those that have.
 ///
@@ -192,16 +192,20 @@ pub async fn list(
 /// Fails if the pod cannot read the notes.
 pub async fn add_notes(
     client: &Client,
+    folder: &str,
     path: &str,
     at_ms: Option<u64>,
     sources: &mut Vec<Source>,
 ) -> Result<Vec<Item>, ApiError> {
     let taken: BTreeSet<String> = sources.iter().map(|it| it.entry.path.clone()).collect();
-    let app = Some(DEFAULT_APP.to_owned());
+    let (app, scope) = (Some(DEFAULT_APP.to_owned()), note_scope(client, folder).await?);
     let request = ExportRequest { app, collection: Some(NOTES.to_owned()) };
     let mut events = client.stream::<api::DataExport>(&request).await?;
     let mut changed = Vec::new();
     while let Next::Event(ExportEvent::Document(document)) = events.next().await? {
+        if document.path.rsplit('/').next().map(NoteScope::of) != Some(scope) {
+            continue;
+        }
         let Some(source) = note_file(&document)? else { continue };
         if !Path::new(&source.entry.path).starts_with(path) || taken.contains(&source.entry.path) {
             continue;
@@ -220,6 +224,14 @@ pub async fn add_notes(
         }
     }
     Ok(changed)
+}
+
+async fn note_scope(client: &Client, folder: &str) -> Result<NoteScope, ApiError> {
+    let path = format!("{FOLDER_DOCUMENTS}/{folder}");
+    let request = GetRequest { app: Some(APP.to_owned()), path, ..GetRequest::default() };
+    let fields = client.call::<api::DataGet>(&request).await?.0.document.fields;
+    let separate = folder.parse().ok().filter(|_| fields["separate_notes"] == true);
+    Ok(separate.map_or(NoteScope::Main, NoteScope::Separate))
 }
 
 /// The file that a vault has for a note, if it has one.

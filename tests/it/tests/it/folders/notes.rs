@@ -101,10 +101,6 @@ async fn files_and_notes_are_the_same_data() {
     restore_replaces_damaged_notes(&device).await;
     an_empty_note_gives_way(&device).await;
     hostile_paths_are_refused(&device).await;
-    let other = world.dir().join("other");
-    std::fs::create_dir(&other).unwrap();
-    let second = device.attempt(&["folder", "add", other.to_str().unwrap(), "--notes"]);
-    assert!(second.unwrap_err().to_string().contains("holds them"));
     run(&device, "space create Trip");
     let bound = device.attempt(&["space", "bind", "Trip", "notes"]);
     assert!(bound.unwrap_err().to_string().contains("holds the notes"));

@@ -241,7 +241,9 @@ async fn select(
             };
             // A note that has not changed since then has no version.
             if at.folder.notes {
-                omitted = add_notes(&at.client, &at.path, request.at_ms, &mut sources).await?;
+                omitted =
+                    add_notes(&at.client, &at.folder.id, &at.path, request.at_ms, &mut sources)
+                        .await?;
             }
             sources
         }

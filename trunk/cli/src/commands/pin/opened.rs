@@ -217,7 +217,7 @@ impl Folder {
             listed => (listed?, true),
         };
         if self.info.notes {
-            add_notes(&self.client, &request.path, None, &mut sources).await?;
+            add_notes(&self.client, &self.info.id, &request.path, None, &mut sources).await?;
         }
         sources.retain(|it| it.entry.kind != Kind::Directory || it.entry.path != request.path);
         Ok((exists || !sources.is_empty()).then_some(sources))

@@ -8,7 +8,7 @@ use rhizome_api::data::RestoreRequest;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::SharedSort;
 use rhizome_doc::{Documents, Mutation, Record};
-use rhizome_files::{FileId, FolderName, NOTES, RelPath};
+use rhizome_files::{FileId, Folder, FolderName, NOTES, NoteScope, RelPath};
 use rhizome_request::DEFAULT_APP;
 use rhizome_request::walk::Walk;
 use rhizome_schema::{DocPath, Fields, Value};
@@ -35,15 +35,17 @@ pub(super) struct Rewind {
     pub files: Vec<FileId>,
 }
 
-/// Checks that the folder `name` may become the replica's vault.
+/// Checks that `folder` may become a vault of the replica.
 ///
 /// # Errors
 ///
-/// Fails with `PRECONDITION` if another folder is the vault, or notes are bound to a space.
-pub fn check_vault(replica: &dyn Platform, name: &FolderName) -> Result<(), ApiError> {
-    if let Some(other) = vault(replica)?.filter(|other| other != name) {
+/// Fails with `PRECONDITION` if another folder holds the same notes, or notes are bound to a space.
+pub fn check_vault(replica: &dyn Platform, folder: &Folder) -> Result<(), ApiError> {
+    let name = &folder.name;
+    let is_rival = |it: &Folder| it.note_scope() == folder.note_scope() && it.id() != folder.id();
+    if let Some(Folder { name: other, .. }) = folders(replica)?.into_iter().find(is_rival) {
         let message = format!("cannot sync `{name}` with the notes: folder `{other}` holds them");
-        let hint = format!("to join that folder, add --name {}", rhizome_api::word(other.as_str()));
+        let hint = format!("first: rhizome folder delete {}", rhizome_api::word(other.as_str()));
         return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
     }
     if !replica.is_space() && binding::all(replica.index())?.iter().any(binds_notes) {
@@ -130,13 +132,14 @@ fn each_record(
     visit: &mut dyn FnMut(DocPath, Record),
 ) -> Result<(), ApiError> {
     let replica = versions.replica();
-    if !folders::read(replica.index(), versions.folder())?.is_some_and(|folder| folder.notes) {
-        return Ok(());
-    }
+    let folder = folders::read(replica.index(), versions.folder())?;
+    let Some(scope) = folder.and_then(|folder| folder.note_scope()) else { return Ok(()) };
     let notes = rhizome_request::collection(NOTES)?;
     replica.blocking(|| {
         Walk::new(replica.index(), DEFAULT_APP, Some(&notes), None).each_record(|path, record| {
-            visit(path, record);
+            if NoteScope::of(path.id()) == scope {
+                visit(path, record);
+            }
             true
         })
     })

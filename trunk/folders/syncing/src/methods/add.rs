@@ -13,7 +13,7 @@ use crate::worker::{self, Blocked};
 use rhizome_api::folder::{AddAnswer, AddRequest, FolderStatus, Mode, Preview};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_directory::{Directory, read_marker};
-use rhizome_files::FolderId;
+use rhizome_files::{Folder, FolderId, NoteScope};
 use rhizome_folder::{Action, Config, Engine, Observer, Pause};
 use rhizome_handlers::files::{folder_name, folder_named, save_folder, stored_folder};
 use rhizome_home::blocking::block_in_place;
@@ -53,16 +53,16 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
         (stored_folder(&*replica, entry.id())?, Condition::of(&replica).await?);
     let mut folder = stored.clone().unwrap_or_else(|| entry.new_folder());
     if entry.notes && !folder.notes {
-        block_in_place(|| rhizome_handlers::files::check_vault(&*replica, &folder.name))?;
-        folder.notes = true;
+        block_in_place(|| make_vault(&replica, &mut folder))?;
     }
     let is_new = stored.as_ref() != Some(&folder);
     check_allowed(&entry, &condition, is_new)?;
     mode::check_folder(&entry, &folder)?;
-    entry.notes = folder.notes;
+    (entry.notes, entry.separate_notes) = (folder.notes, folder.separate_notes);
 
     let spaces = keyring::entries(caller.person()?.handle.index())?;
     let (config, joined) = (worker::config(&entry, &folder, &condition), stored.is_some());
+    let scope = folder.note_scope();
     let known = Known { folder, ..Known::undocumented(&entry, &spaces) };
     if request.dry_run {
         drop(editing);
@@ -70,8 +70,9 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
         let disk_warning = block_in_place(|| worker::disk_warning(&entry.dir));
         let dir = entry.dir.to_str().map(str::to_owned);
         let folder = FolderStatus { dir, disk_warning, mode: entry.mode, ..folder };
-        let pod = node.clone();
-        let preview = tokio::task::spawn_blocking(move || dry_run(&pod, &replica, &entry, config));
+        let (pod, settings) = (node.clone(), (config, scope));
+        let preview =
+            tokio::task::spawn_blocking(move || dry_run(&pod, &replica, &entry, settings));
         let preview = preview.await.map_err(|error| api_error::internal(&error))??;
         return Ok(AddAnswer { folder, joined, preview: Some(preview) });
     }
@@ -91,6 +92,14 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
     let disk_warning = block_in_place(|| worker::disk_warning(&entry.dir));
     let folder = FolderStatus { disk_warning, ..known.status(node)? };
     Ok(AddAnswer { folder, joined, preview: None })
+}
+
+/// The first vault takes the notes that exist. Each further one has only its own.
+fn make_vault(replica: &Identity, folder: &mut Folder) -> Result<(), ApiError> {
+    let is_main = |it: &Folder| it.note_scope() == Some(NoteScope::Main);
+    folder.separate_notes = rhizome_handlers::files::folders(replica)?.iter().any(is_main);
+    folder.notes = true;
+    rhizome_handlers::files::check_vault(replica, folder)
 }
 
 /// Scans a directory that is about to stop being upload-only. A deletion that no scan has seen
@@ -148,6 +157,7 @@ fn entry_of(caller: &Caller, request: &AddRequest) -> Result<Entry, ApiError> {
         label: None,
         dir,
         notes: request.notes,
+        separate_notes: false,
         only: selection(&request.only)?,
         paused: false,
         mode: request.mode.unwrap_or_default(),
@@ -275,9 +285,9 @@ fn dry_run(
     node: &Node,
     replica: &Arc<Identity>,
     entry: &Entry,
-    config: Config,
+    (config, scope): (Config, Option<NoteScope>),
 ) -> Result<Preview, ApiError> {
-    let mut opened = worker::open_store(replica, &config, &Arc::default(), None)?;
+    let mut opened = worker::open_store(replica, config.folder, scope, &Arc::default(), None)?;
     // A directory that does not exist yet would be created empty.
     let empty = (!entry.dir.exists()).then(tempfile::tempdir).transpose();
     let empty = empty.map_err(|error| unusable(&std::env::temp_dir(), &error))?;

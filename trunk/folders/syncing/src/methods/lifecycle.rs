@@ -88,7 +88,7 @@ pub(crate) async fn undelete(
     check_owner(&replica).await?;
     check_name_free(&replica, &known)?;
     if known.folder.notes {
-        block_in_place(|| check_vault(&*replica, &known.folder.name))?;
+        block_in_place(|| check_vault(&*replica, &known.folder))?;
     }
     if let Some(entry) = &known.entry {
         forget(node, entry).await?;

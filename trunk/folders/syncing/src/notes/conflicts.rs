@@ -8,7 +8,7 @@ use super::edit::merge;
 use super::mtime::FILE_TIME;
 use super::note::{self, BODY, BYTE_ORDER_MARK, DERIVED, Note, PATH, TEXTS, VAULT, assign, put};
 use rhizome_doc::{Conflict, Mutation, Record};
-use rhizome_files::{FileId, RelPath, VersionId, conflict_path, derive_id};
+use rhizome_files::{FileId, NoteScope, RelPath, VersionId, conflict_path, derive_id};
 use rhizome_schema::{DocPath, Fields, Value};
 
 /// What the history knows about a contested note.
@@ -44,7 +44,8 @@ pub(super) fn is_lost_deletion(conflict: &Conflict) -> bool {
 pub(super) fn copy_of(document: &DocPath, note: &Note, device: &str) -> (DocPath, Note) {
     let id = derive_id("rhizome note copy v1", &[document.id().as_bytes(), &note.sha256().0]);
     let path = conflict_path(&note.path, device, VersionId(id));
-    (note::document(FileId(id)), Note { path, ..note.clone() })
+    let copy = note::document(NoteScope::of(document.id()).note_id(FileId(id)));
+    (copy, Note { path, ..note.clone() })
 }
 
 /// Settles the conflicts of a note. `path` is where its file is, or was before a deletion.

@@ -10,7 +10,7 @@ use rhizome_api::data::VersionRequest;
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, Conflict, Documents, HistoryEntry, Mutation, Record, Summary, Why};
 use rhizome_engine::{HistoryReader, record_at_start};
-use rhizome_files::NOTES;
+use rhizome_files::{FileId, NOTES, NoteScope};
 use rhizome_folder::StoreError;
 use rhizome_handlers::write::WriteDone;
 use rhizome_handlers::{EditGuard, Platform, conflict, history, write};
@@ -50,9 +50,10 @@ const NOTE_PROBLEMS: [Problem; 5] = [
     Problem::TOO_LARGE,
 ];
 
-/// The collection `notes` of one replica.
+/// One vault's part of the collection `notes`.
 pub(super) struct Notes {
     replica: Arc<Identity>,
+    scope: NoteScope,
     runtime: runtime::Handle,
     collection: CollectionPath,
     changes: Changes,
@@ -150,6 +151,7 @@ impl DeletedNotes {
 impl Notes {
     pub fn open(
         replica: Arc<Identity>,
+        scope: NoteScope,
         runtime: runtime::Handle,
         wake: Arc<Notify>,
         is_dry_run: bool,
@@ -159,12 +161,22 @@ impl Notes {
             changes: Changes::open(&replica, DEFAULT_APP, collection.clone(), wake),
             deleted: DeletedNotes { replica: Arc::clone(&replica), conflicts: Arc::default() },
             replica,
+            scope,
             runtime,
             collection,
             batches: 0,
             is_dry_run,
             names: BTreeMap::new(),
         })
+    }
+
+    /// The document that a file of this vault becomes.
+    pub fn document(&self, file: FileId) -> DocPath {
+        note::document(self.scope.note_id(file))
+    }
+
+    fn holds(&self, document: &DocPath) -> bool {
+        document.collection() == self.collection && NoteScope::of(document.id()) == self.scope
     }
 
     pub fn deleted(&self) -> DeletedNotes {
@@ -184,7 +196,7 @@ impl Notes {
     /// The documents that changed since the last call, and whether those are all that exist.
     pub fn changed(&mut self) -> Result<(Vec<DocPath>, bool), StoreError> {
         if let Some(changed) = self.changes.take() {
-            let mut changed = Vec::from_iter(changed.into_keys());
+            let mut changed = Vec::from_iter(changed.into_keys().filter(|it| self.holds(it)));
             let batches = self.replica.handle.pulse().borrow().batches;
             if std::mem::replace(&mut self.batches, batches) != batches {
                 changed.extend(self.deleted.changed());
@@ -194,15 +206,18 @@ impl Notes {
         let (snapshot, mut all) = (self.changes.snapshot(), Vec::new());
         let walk = Walk::new(&snapshot, DEFAULT_APP, Some(&self.collection), None);
         let walked = walk.each_record(|document, _| {
-            all.extend(Some(document).filter(|it| it.collection() == self.collection));
+            all.extend(Some(document).filter(|it| self.holds(it)));
             true
         });
         walked.inspect_err(|_| self.changes.reset()).map_err(|error| store_error(&error))?;
         Ok((all, true))
     }
 
-    /// A document's record, also if it is deleted.
+    /// A document's record, also if it is deleted. Another vault's note has none.
     pub fn record(&self, document: &DocPath) -> Result<Option<Record>, StoreError> {
+        if !self.holds(document) {
+            return Ok(None);
+        }
         let record = self.replica.handle.current_record(DEFAULT_APP, document);
         record.map_err(|error| store_error(&error))
     }

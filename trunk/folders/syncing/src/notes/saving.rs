@@ -276,9 +276,9 @@ impl Vault {
             && version.size > 0
             && version.parents.is_empty()
             && self.catalog.of_file(shared).is_none()
-            && !plan.documents.contains(&note::document(shared));
+            && !plan.documents.contains(&self.notes.document(shared));
         Ok(Origin {
-            document: note::document(if is_shared { shared } else { version.file }),
+            document: self.notes.document(if is_shared { shared } else { version.file }),
             base: None,
         })
     }

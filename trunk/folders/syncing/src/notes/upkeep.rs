@@ -424,10 +424,10 @@ impl Vault {
         let (mut writes, mut absorbed) = (Vec::new(), BTreeMap::new());
         for (version, note) in arrived {
             let document = self.catalog.of_file(version.file).cloned();
-            let document = document.unwrap_or_else(|| note::document(version.file));
+            let document = document.unwrap_or_else(|| self.notes.document(version.file));
             // Of concurrent versions of one file, each further one becomes a note of its own.
             let document = match absorbed.contains_key(&document) {
-                true => note::document(FileId::split_from(version.id)),
+                true => self.notes.document(FileId::split_from(version.id)),
                 false => document,
             };
             let record = self.notes.record(&document)?;

@@ -8,7 +8,7 @@ use crate::notes::{Vault, VaultWatch};
 use crate::store::{Condition, ConflictCopies, Contents, PodStore, Recovery};
 use rhizome_api::{ApiError, Problem};
 use rhizome_directory::Directory;
-use rhizome_files::{Folder, KEEP_DAYS_DEFAULT, RelPath};
+use rhizome_files::{Folder, FolderId, KEEP_DAYS_DEFAULT, NoteScope, RelPath};
 use rhizome_folder::{Config, Engine, Limits, Observer, Progress, Report, Store};
 use rhizome_handlers::files::{save_folder, stored_folder};
 use rhizome_home::blocking::lock;
@@ -35,7 +35,8 @@ pub(super) struct Session {
     directory: Directory,
     dir: PathBuf,
     store: OpenStore,
-    is_vault: bool,
+    /// The notes that it syncs, if it is a vault.
+    scope: Option<NoteScope>,
     is_read_only: bool,
     meter: Meter,
     next_ms: u64,
@@ -81,35 +82,39 @@ pub(crate) fn config(entry: &Entry, folder: &Folder, condition: &Condition) -> C
 
 /// The settings for the next round. It writes the folder's document again if that has vanished,
 /// as after a restore from an older backup.
-pub(super) fn prepare(replica: &Identity, entry: &Entry) -> Result<Config, ApiError> {
+pub(super) fn prepare(
+    replica: &Identity,
+    entry: &Entry,
+) -> Result<(Config, Option<NoteScope>), ApiError> {
     let runtime = runtime::Handle::current();
     let condition = runtime.block_on(Condition::of(replica))?;
     let stored = stored_folder(replica, entry.id())?;
     let mut folder = stored.clone().unwrap_or_else(|| entry.new_folder());
     folder.notes |= entry.notes;
+    folder.separate_notes |= entry.separate_notes;
     mode::check_folder(entry, &folder)?;
     let may_write = condition.pause.is_none() && !condition.is_read_only && !folder.is_deleted();
     if stored.as_ref() != Some(&folder) && may_write {
         runtime.block_on(save_folder(replica, &folder))?;
     }
-    Ok(config(entry, &folder, &condition))
+    Ok((config(entry, &folder, &condition), folder.note_scope()))
 }
 
 /// Opens a folder's store. Without `notes_file`, a vault writes nothing.
 pub(crate) fn open_store(
     replica: &Arc<Identity>,
-    config: &Config,
+    folder: FolderId,
+    scope: Option<NoteScope>,
     wake: &Arc<Notify>,
     notes_file: Option<PathBuf>,
 ) -> Result<OpenStore, ApiError> {
     let (replica, runtime) = (Arc::clone(replica), runtime::Handle::current());
-    let own =
-        PodStore::open(Arc::clone(&replica), config.folder, runtime.clone(), Arc::clone(wake));
+    let own = PodStore::open(Arc::clone(&replica), folder, runtime.clone(), Arc::clone(wake));
     let (contents, conflict_copies) = (own.contents(), own.conflict_copies());
     let mut store: Box<dyn Store + Send> = Box::new(own);
     let mut vault = None;
-    if config.notes {
-        let opened = Vault::open(replica, runtime, Arc::clone(wake), store, notes_file)?;
+    if let Some(scope) = scope {
+        let opened = Vault::open(replica, scope, runtime, Arc::clone(wake), store, notes_file)?;
         vault = Some(opened.watch());
         store = Box::new(opened);
     }
@@ -123,6 +128,7 @@ impl Session {
         entry: &Entry,
         replica: Arc<Identity>,
         config: Config,
+        scope: Option<NoteScope>,
     ) -> Result<Self, ApiError> {
         let states = node.dir().join(STATE_DIRECTORY);
         rhizome_store::create_private_folder(&states).map_err(|error| {
@@ -130,13 +136,13 @@ impl Session {
             ApiError::new(Problem::of_unwritten(&error), message).caused_by(&error)
         })?;
         let notes_file = Some(entry.key.notes_file(node.dir()));
-        let store = open_store(&replica, &config, &worker.wake, notes_file)?;
+        let store = open_store(&replica, config.folder, scope, &worker.wake, notes_file)?;
         let mut directory = entry.directory(node.dir());
         let wake = Arc::clone(&worker.wake);
         directory.watch(move || wake.notify_one());
         worker.view.send_modify(|view| view.stop(view.served, None));
         let recovery = Recovery::new(Arc::clone(&replica), config.folder);
-        let (is_vault, engine) = (config.notes, Engine::new(config, clock::random()));
+        let engine = Engine::new(config, clock::random());
         Ok(Self {
             recovery,
             resuming: Some(replica.file_cache().lease_all()),
@@ -146,7 +152,7 @@ impl Session {
             directory,
             dir: entry.dir.clone(),
             store,
-            is_vault,
+            scope,
             is_read_only: entry.read_only,
             meter: Meter::default(),
             next_ms: 0,
@@ -154,9 +160,9 @@ impl Session {
     }
 
     /// Whether it can continue with this replica and these settings.
-    pub fn suits(&self, replica: &Arc<Identity>, entry: &Entry, config: &Config) -> bool {
+    pub fn suits(&self, replica: &Arc<Identity>, entry: &Entry, scope: Option<NoteScope>) -> bool {
         Arc::ptr_eq(&self.replica, replica)
-            && (self.is_vault, self.is_read_only) == (config.notes, entry.read_only)
+            && (self.scope, self.is_read_only) == (scope, entry.read_only)
     }
 
     pub const fn replica(&self) -> &Arc<Identity> {
