@@ -42,6 +42,12 @@ export type Methods = {
     answer: Api['FolderAddAnswer'];
     event: never;
   };
+  'console.folder.is_vault': {
+    request: { dir: string };
+    answer: { is_vault: boolean };
+    event: never;
+  };
+  'console.folder.notes': { request: { dir: string }; answer: Api['FolderAddAnswer']; event: never };
   'console.pin.history': {
     request: { folder: string; words: string };
     answer: Methods['pin.history']['answer'];

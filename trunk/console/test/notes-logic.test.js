@@ -6,7 +6,7 @@ import { load } from './load.js';
 
 const MODULES = [
   'markdown/tree', 'markdown/plain', 'markdown/scan', 'editing/buffer', 'editing/changes',
-  'catalog/entry', 'catalog/links', 'catalog/views', 'properties/front-matter',
+  'catalog/entry', 'catalog/file-links', 'catalog/links', 'catalog/views', 'properties/front-matter',
 ];
 const notes = await load(...MODULES.map((name) => `app/notes/${name}.ts`));
 const { TextBuffer, apply, difference, normalize } = notes;
@@ -68,6 +68,35 @@ test('links prefer near files, ignore case, know aliases and stay in their space
   const resolve = (from) => names.map((name) => index.resolve(from, name)?.path ?? '-').join(' ');
   assert.equal(resolve({ file: 'a/x.md' }), 'near top near titled shared -');
   assert.equal(resolve({ file: '', space: 's' }), '- - - - shared -');
+});
+
+test('each vault has its own names, and is listed apart', () => {
+  const id = 'ab'.repeat(16);
+  const [work, memo] = [`notes/vault-${id}-1`, `notes/vault-${id}-2`];
+  const index = indexOf({ 'notes/1': { path: 'Plan.md' }, [work]: { path: 'Plan.md' }, [memo]: { path: 'Memo.md' } });
+  const resolve = (path) => ['Plan', 'Memo'].map((name) => index.resolve({ path, file: '' }, name)?.path);
+  assert.deepEqual([resolve('notes/2'), resolve(memo)], [['notes/1', undefined], [work, memo]]);
+  assert.deepEqual(['notes/1', work].map((path) => index.isTaken('Memo.md', { path })), [false, true]);
+  const split = (view, known) => notes.splitVaults(index.entries, view, new Map(known));
+  const known = [[id, { name: 'Work' }]];
+  assert.deepEqual(split({ folder: '' }, known).vaults, [{ id, name: 'Work', size: 2 }]);
+  assert.equal(split({ folder: '', vault: id }, known).entries.length, 2);
+  assert.equal(split({ folder: '' }, []).entries.length, 3, 'the notes of a deleted vault stay listed');
+});
+
+test('links follow a file or directory that moves', () => {
+  const files = ['a.jpg', 'trip/img/b c.jpg', 'trip/map.png', 'old/map.png', 'old/d.jpg'];
+  for (const [from, to, text, expected = text] of [
+    ['a.jpg', 'x y.jpg', '![[A.jpg|90]] ![l](../a.jpg "t") `![[a.jpg]]`', '![[x y.jpg|90]] ![l](../x%20y.jpg "t") `![[a.jpg]]`'],
+    ['a.jpg', 'x.jpg', '[r]: ../a.jpg\n<img width="9" src="a.jpg">', '[r]: ../x.jpg\n<img width="9" src="../x.jpg">'],
+    ['a.jpg', 'old/a.jpg', '![[a.jpg]] ![](../a.jpg)', '![[a.jpg]] ![](../old/a.jpg)'],
+    ['trip/img', 'pics', '![](img/b%20c.jpg) ![[trip/img/b c.jpg]]', '![](../pics/b%20c.jpg) ![[pics/b c.jpg]]'],
+    ['old/map.png', 'old/new.png', '![[map.png]] ![[old/map.png]]', '![[map.png]] ![[old/new.png]]'],
+    ['a.jpg', 'd.jpg', '![[a.jpg]] ![[d.jpg]]', '![[d.jpg]] ![[old/d.jpg]]'],
+    ['a.jpg', 'x.jpg', '![](https://a.example/a.jpg) [[a]] ![[gone.jpg]] a.jpg'],
+  ]) {
+    assert.equal(replace(text, new notes.FileMove(files, from, to).rewrite('trip/Rome.md', text)), expected);
+  }
 });
 
 test('retargeted links keep their headings and labels', () => {

@@ -7,10 +7,13 @@ import { openDialog } from '../components/dialog.tsx';
 import { useLoad } from '../hooks/load.ts';
 import { usePod } from '../hooks/pod.ts';
 import { baseName } from '../model/format.js';
+import { brokenLinks } from '../notes/catalog/organize.ts';
+import { moveWithLinks } from '../notes/move-files.ts';
 import { Input } from '../records/editor.tsx';
 import { confirmDelete } from '../share/delete.tsx';
 import { shareFiles } from '../share/share.tsx';
 import type { Context } from '../types.js';
+import { showError } from '../ui/controls.js';
 import { listEntries } from './contents.ts';
 import { type Folder, folderLink } from './folder.ts';
 import { joinPath, parentOf } from './names.ts';
@@ -23,7 +26,8 @@ export function PathActions({ folder, path, version }: Props) {
   const { id, space, backend } = folder;
   const name = baseName(path);
   const moveTo = async (to: string) => {
-    if (to !== path) await backend.call('files.move', { folder: id, path, to });
+    const failed = to === path ? [] : await moveWithLinks(context, folder, path, to);
+    if (failed.length > 0) showError(new Error(brokenLinks(failed)));
     return folderLink(folder, version ? { file: to } : { path: to });
   };
   const rename = () =>

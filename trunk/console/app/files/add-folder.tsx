@@ -1,6 +1,5 @@
 // Creates folders, and syncs them with a directory of this computer.
 
-import { useState } from 'preact/hooks';
 import { Loaded, Notice } from '../components/blocks.tsx';
 import { Form } from '../components/controls.tsx';
 import { openDialog } from '../components/dialog.tsx';
@@ -8,11 +7,11 @@ import { PickedFolder } from '../components/picked-folder.tsx';
 import { useLoad } from '../hooks/load.ts';
 import { usePod } from '../hooks/pod.ts';
 import { capitalize, count, size } from '../model/format.js';
-import { Check } from '../records/editor.tsx';
 import { everyoneIn } from '../share/people.ts';
 import type { Context, Methods } from '../types.js';
 import { askName } from './actions.tsx';
 import { type Folder, folderLink } from './folder.ts';
+import { NotesChoice, useNotesChoice } from './notes-setting.tsx';
 
 export function newFolder(context: Context) {
   askName(context, { title: 'New folder', submit: 'Create' }, async (name) =>
@@ -36,7 +35,8 @@ type Props = { dir: string; folder?: Folder; close: () => void };
 
 function Confirm({ dir, folder, close }: Props) {
   const { backend, monitor } = usePod();
-  const [notes, setNotes] = useState(folder?.notes ?? false);
+  const choice = useNotesChoice(dir, folder);
+  const { notes } = choice;
   const request = { dir, notes, name: folder?.name, space: folder?.space };
   const plan = useLoad(
     (signal) => backend.call('console.folder.add', { ...request, dry_run: true }, { signal }),
@@ -54,9 +54,9 @@ function Confirm({ dir, folder, close }: Props) {
   return (
     <>
       <strong>{dir}</strong>
-      {!folder && <Check label="Show its Markdown files in Notes" value={notes} set={setNotes} />}
+      {!folder && <NotesChoice {...choice} />}
       {space && <Notice tone="warn">Its files become visible to {everyoneIn(space)}.</Notice>}
-      <Loaded state={plan}>
+      <Loaded state={choice.loading ? { ...plan, value: undefined, loading: true } : plan}>
         {(planned) => (
           <Form submit={asks(planned) ? MERGE : 'Start syncing'} onSubmit={add} onCancel={close}>
             {asks(planned) && (

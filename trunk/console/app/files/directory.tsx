@@ -1,7 +1,7 @@
 // One directory of a folder.
 
 import { useMemo, useState } from 'preact/hooks';
-import { Empty, Loaded, Notice, Page } from '../components/blocks.tsx';
+import { Empty, Loaded, Page } from '../components/blocks.tsx';
 import { Button, SearchBox } from '../components/controls.tsx';
 import { useLive } from '../hooks/load.ts';
 import { usePod, useRoute } from '../hooks/pod.ts';
@@ -18,6 +18,7 @@ import { EntryLink } from './entry.tsx';
 import { FolderActions } from './folder-actions.tsx';
 import { type Folder, folderLink } from './folder.ts';
 import { joinPath } from './names.ts';
+import { NotesSetting } from './notes-setting.tsx';
 import { KeepOffline } from './offline-controls.tsx';
 import { Preview } from './preview.tsx';
 import { SyncStatus } from './sync-status.tsx';
@@ -57,11 +58,7 @@ export function Directory({ folder, path }: Props) {
         <Breadcrumbs folder={folder} path={path} />
         {!path && <SyncStatus folder={folder} />}
         <KeepOffline folder={folder} path={path} />
-        {folder.notes && (
-          <Notice tone="plain">
-            The notes in this folder are under <a href={href('notes')}>Notes</a>.
-          </Notice>
-        )}
+        <NotesSetting folder={folder} path={path} />
         <Loaded state={state}>{(entries) => <Entries {...{ folder, entries }} />}</Loaded>
       </Page>
     </div>

@@ -9,7 +9,7 @@ import { confirmDelete } from '../share/delete.tsx';
 import { shareNotes } from '../share/share.tsx';
 import type { Context } from '../types.js';
 import { currentRoute } from '../ui/route.js';
-import { addressIn, noteHref, refOf } from './address.ts';
+import { addressIn, noteHref, refOf, vaultOf } from './address.ts';
 import { type Entry, folderOf, safeFolder } from './catalog/entry.ts';
 import { brokenLinks } from './catalog/organize.ts';
 import { useWorkspace, workspaceOf } from './workspace.ts';
@@ -60,7 +60,10 @@ export function Actions({ notes, onDeleted }: { notes: Entry[]; onDeleted(): voi
 function MoveForm({ notes, close }: { notes: Entry[]; close(): void }) {
   const { catalog, organizer } = useWorkspace();
   const [folder, setFolder] = useState('');
-  const known = useMemo(() => new Set(catalog.index.entries.map(({ file }) => folderOf(file))), []);
+  const known = useMemo(() => {
+    const beside = catalog.index.entries.filter((it) => vaultOf(it) === vaultOf(notes[0]));
+    return new Set(beside.map(({ file }) => folderOf(file)));
+  }, []);
   const move = async () => {
     const failed = await organizer.move(notes, known.has(folder) ? folder : safeFolder(folder));
     if (failed.length > 0) throw new Error(`Moved. ${brokenLinks(failed)}`);

@@ -1,4 +1,4 @@
-import { OWN_APP } from '../model/documents.js';
+import { OWN_APP, newId } from '../model/documents.js';
 import type { Ref } from '../types.js';
 import { href } from '../ui/route.js';
 
@@ -9,6 +9,12 @@ export interface Address {
 }
 
 export const keyOf = ({ space = '', path }: Address) => `${space}/${path}`;
+
+/** The folder id of the note's vault, unless that is the main one. See docs/format/vault.md. */
+export const vaultOf = ({ path }: Partial<Address>) =>
+  /^notes\/vault-([\da-f]{32})-/.exec(path ?? '')?.[1];
+
+export const newNoteId = (vault?: string | null) => `${vault ? `vault-${vault}-` : ''}${newId()}`;
 
 export const refOf = ({ path }: Address): Ref => ({ app: OWN_APP, path });
 

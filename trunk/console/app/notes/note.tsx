@@ -4,11 +4,12 @@ import { useLayoutEffect } from 'preact/hooks';
 import { Badge, Empty, ErrorNotice, Loading, Notice, Time } from '../components/blocks.tsx';
 import { Button, LinkButton } from '../components/controls.tsx';
 import { openDialog } from '../components/dialog.tsx';
+import { joinPath } from '../files/names.ts';
 import { useAbortable, usePod } from '../hooks/pod.ts';
 import { SharedMark } from '../share/mark.tsx';
 import { currentRoute, href } from '../ui/route.js';
 import { Actions } from './actions.tsx';
-import { addressIn, keyOf, noteHref } from './address.ts';
+import { addressIn, keyOf, noteHref, vaultOf } from './address.ts';
 import { Attachments } from './attachments.tsx';
 import { folderOf } from './catalog/entry.ts';
 import { Editor } from './editing/editor.tsx';
@@ -17,6 +18,7 @@ import { History } from './history.tsx';
 import { setTask } from './markdown/scan.ts';
 import { useObserved } from './observable.ts';
 import { Overlaps } from './overlaps/notice.tsx';
+import { useHandover } from './position.ts';
 import { Properties } from './properties/properties.tsx';
 import { Backlinks, Reader } from './reading/reader.tsx';
 import { SourceContext, useSourceOf } from './reading/source.ts';
@@ -34,6 +36,7 @@ export function Note({ session, back, params }: Props & { params: URLSearchParam
   // An editor stays open when its note is deleted elsewhere.
   const canEdit = place?.writable && session.hasText && (isNew || document || text);
   const isEditing = params.has('mode') && (canEdit || hasEdits || session.onChanges);
+  const handover = useHandover(Boolean(isEditing));
   if (!isEditing && !document && !hasEdits) {
     if (error) return <ErrorNotice error={error} retry={session.sync} />;
     return place ? <Missing back={back} /> : <Loading />;
@@ -45,11 +48,11 @@ export function Note({ session, back, params }: Props & { params: URLSearchParam
         {isEditing ? <EditorBar {...{ session, back }} /> : <ReaderBar {...{ session, back }} />}
         <Notices session={session} />
         {isEditing ? (
-          <Editor session={session}>
+          <Editor {...{ session, handover }}>
             <Properties session={session} isEditing />
           </Editor>
         ) : (
-          <Reader session={session} section={params.get('section')} />
+          <Reader {...{ session, handover }} section={params.get('section')} />
         )}
         <Attachments session={session} />
         {!isEditing && <Backlinks address={address} />}
@@ -94,8 +97,10 @@ function EditorBar({ session, back }: Props) {
 
 function ReaderBar({ session, back }: Props) {
   const [context, { address, place }] = [usePod(), session];
-  const entry = useCatalog().index.get(address);
-  const folder = folderOf(entry?.file ?? '');
+  const { index, vaults } = useCatalog();
+  const [entry, vault = ''] = [index.get(address), vaultOf(address)];
+  const [folder, vaultName = ''] = [folderOf(entry?.file ?? ''), vaults.get(vault)?.name];
+  const inFolder = href('notes', { folder, ...(vaultName && { vault }) });
   const history = (close: () => void) => <History {...{ session, close }} />;
   const showHistory = () => openDialog(context, 'History', history, { shape: 'drawer' });
   const edit = () => location.replace(noteHref(address, { mode: 'edit' }));
@@ -116,7 +121,7 @@ function ReaderBar({ session, back }: Props) {
         )}
       </div>
       <small class="note-facts">
-        {folder && <a class="clip" href={href('notes', { folder })}>{folder}</a>}
+        {(folder || vaultName) && <a class="clip" href={inFolder}>{joinPath(vaultName, folder)}</a>}
         {entry && entry.editedMs > 0 && <Time ms={entry.editedMs} />}
         <SharedMark space={place?.space} />
       </small>

@@ -3,9 +3,8 @@
 import { useLayoutEffect, useMemo, useRef } from 'preact/hooks';
 import { Empty } from '../components/blocks.tsx';
 import { useAbortable, usePod, useRoute } from '../hooks/pod.ts';
-import { newId } from '../model/documents.js';
 import { href } from '../ui/route.js';
-import { addressIn, keyOf } from './address.ts';
+import { addressIn, keyOf, newNoteId } from './address.ts';
 import { NoteList } from './list/list.tsx';
 import { Note } from './note.tsx';
 import { useWorkspace } from './workspace.ts';
@@ -16,7 +15,7 @@ export function Notes() {
   useAbortable((signal) => workspace.catalog.follow(monitor, signal), []);
   const [address, isNew] = [addressIn(params), params.get('mode') === 'new'];
   useLayoutEffect(() => {
-    if (isNew && !address) location.replace(`${location.hash}&id=${newId()}`);
+    if (isNew && !address) location.replace(`${location.hash}&id=${newNoteId(params.get('vault'))}`);
   }, [params]);
   // The list keeps its folder or tag while a note is open.
   const view = useRef<Record<string, string>>({});

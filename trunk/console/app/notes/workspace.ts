@@ -8,6 +8,7 @@ import { Catalog } from './catalog/catalog.ts';
 import { Organizer } from './catalog/organize.ts';
 import { DraftStore } from './editing/drafts.ts';
 import { type Draft, NoteSession } from './editing/session.ts';
+import { UndoStore } from './editing/undo.ts';
 import { Observable, useObserved } from './observable.ts';
 
 const RETRY_MS = 5000;
@@ -31,6 +32,7 @@ export const useCatalog = () => useObserved(useWorkspace().catalog);
 class Workspace extends Observable {
   readonly catalog: Catalog;
   readonly organizer: Organizer;
+  readonly undo = new UndoStore();
   #backend: Backend;
   #drafts: DraftStore;
   #sessions = new Set<NoteSession>();

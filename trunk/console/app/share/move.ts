@@ -4,6 +4,8 @@
 import { readAttachments, storeAttachment } from '../data/attachments.js';
 import { OWN_APP, findDocument, newId } from '../model/documents.js';
 import { attachmentsOf, fieldsOf, parseExact, titleOf } from '../model/values.js';
+import { vaultOf } from '../notes/address.ts';
+import { folderOfNote } from '../notes/vault.ts';
 import type { Api, Fields } from '../types.js';
 import type { Place } from './places.js';
 
@@ -44,7 +46,9 @@ export async function moveDocument(from: Place, to: Place, path: string, keepOri
   const original = await readFields(from, path);
   const fields = await copyAttachments(from, to, path, original);
   const isTaken = await findDocument(to.backend, { app: OWN_APP, path });
-  const target = isTaken ? path.replace(/[^/]+$/, newId()) : path;
+  // A space's vault would write no file for a note that names another vault.
+  const isForeign = to.space && vaultOf({ path }) && (await folderOfNote(to.backend, `notes/${newId()}`));
+  const target = isTaken || isForeign ? path.replace(/[^/]+$/, newId()) : path;
   await to.backend.call('data.batch', { ops: [{ op: 'create', path: target, fields }] });
   if (keepOriginal) return target;
   if (JSON.stringify(await readFields(from, path)) !== JSON.stringify(original)) {

@@ -8,6 +8,7 @@ import { openDialog } from '../components/dialog.tsx';
 import { OWN_APP } from '../model/documents.js';
 import { size } from '../model/format.js';
 import { attachmentsOf, titleOf } from '../model/values.js';
+import { folderOfNote } from '../notes/vault.ts';
 import { unbind } from '../spaces/bindings.tsx';
 import { Members, revokeInvites } from '../spaces/members.tsx';
 import type { Context, Fields, Space } from '../types.js';
@@ -46,8 +47,7 @@ export async function shareNotes(context: Context, notes: Notes) {
   const items = documents.map(describe);
   const hasPhotos = attachmentsOf(documents).some(({ name }) => mayHaveLocation(name));
   const { spaces } = await backend.call('space.list', {});
-  const { folders } = await backend.call('files.folders', {});
-  const vault = folders.find((folder) => folder.notes && paths[0].startsWith('notes/'))?.name;
+  const vault = (await folderOfNote(backend, paths[0]))?.name;
   openDialog(context, `Share ${title}`, (close) => (
     <ShareNotes {...{ notes, from, vault, hasPhotos, spaces, items, close }} />
   ));

@@ -50,6 +50,7 @@ export const PATHS = {
   edit: 'm4 20 1-4.5L16.5 4 20 7.5 8.5 19zM14 6.5l3.5 3.5',
   trash: 'M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13',
   restore: 'M8 5 4 9l4 4M4 9h10.5a5 5 0 0 1 0 10H9',
+  redo: 'm16 5 4 4-4 4M20 9H9.5a5 5 0 0 0 0 10H15',
   plus: 'M12 5v14M5 12h14',
   close: 'M6 6l12 12M18 6 6 18',
   back: 'm14 6-6 6 6 6',

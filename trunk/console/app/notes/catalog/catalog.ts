@@ -22,6 +22,8 @@ const PAUSE_MS_PER_NOTE = 4;
 export class Catalog extends Observable {
   readonly index = new LinkIndex();
   readonly places = new Map<string | undefined, Place>();
+  /** The folders that hold notes, by id. */
+  readonly vaults = new Map<string, { name: string; space?: string }>();
   /** Whether every note has been read once. */
   isComplete = false;
   warnings: string[] = [];
@@ -103,6 +105,11 @@ export class Catalog extends Observable {
   async #scanPlace(place: Place, unseen: Map<string, Entry>) {
     const space = place.space?.id;
     this.places.set(space, place);
+    const { folders } = await place.backend.call('files.folders', {});
+    for (const [id, vault] of this.vaults) if (vault.space === space) this.vaults.delete(id);
+    for (const { id, name, notes } of folders) {
+      if (notes && !this.vaults.has(id)) this.vaults.set(id, { name, space });
+    }
     let after: string | null | undefined;
     let drawnMs = 0;
     do {

@@ -1,15 +1,24 @@
 // Resolves links between notes. No IO.
 
-import { type Address, keyOf } from '../address.ts';
+import { type Address, keyOf, vaultOf } from '../address.ts';
 import { type Replacement, linksIn } from '../markdown/scan.ts';
 import { type Entry, fold, folderOf, stemOf, withoutExtension } from './entry.ts';
 
 /** The note that contains a link. */
-export type Origin = Pick<Entry, 'space' | 'file'>;
+export type Origin = Pick<Entry, 'space' | 'file' | 'path'>;
 
 const lastName = (name: string) => fold(stemOf(name));
 const namesOf = ({ file, title, aliases }: Entry) =>
   new Set([file, title, ...aliases].filter(Boolean).map(lastName));
+
+const isBeside = (a: Address, b: Address) => a.space === b.space && vaultOf(a) === vaultOf(b);
+
+/**
+ * A shared note links only within its space, so that every member sees the same. A private one
+ * links within its vault, and to shared notes.
+ */
+export const canLink = (from: Address, to: Address) =>
+  from.space ? to.space === from.space : Boolean(to.space) || isBeside(from, to);
 
 export class LinkIndex {
   #entries = new Map<string, Entry>();
@@ -37,16 +46,16 @@ export class LinkIndex {
     }
   }
 
-  /** Whether another note in the same place has this file. */
-  isTaken(file: string, { space, path }: Address) {
+  /** Whether another note in the same vault has this file. */
+  isTaken(file: string, note: Address) {
     return this.#named(lastName(file)).some(
-      (it) => it.space === space && it.path !== path && fold(it.file) === fold(file),
+      (it) => isBeside(note, it) && it.path !== note.path && fold(it.file) === fold(file),
     );
   }
 
   /**
    * Looks beside the linking note, from the top folder, then by file name, title and alias.
-   * A shared note links only within its space, so that every member sees the same.
+   * The note's own vault comes first.
    */
   resolve(from: Origin, name: string): Entry | undefined {
     const wanted = fold(withoutExtension(name));
@@ -61,7 +70,8 @@ export class LinkIndex {
     ];
     const all = this.#named(lastName(name)).toSorted((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
     const best = (entries: Entry[]) => tests.map((test) => entries.find(test)).find(Boolean);
-    return best(all.filter(({ space }) => space === from.space)) ?? best(from.space ? [] : all);
+    const reachable = all.filter((entry) => canLink(from, entry));
+    return best(reachable.filter((entry) => isBeside(from, entry))) ?? best(reachable);
   }
 
   /** The notes that link to a note, each with the names that it uses. */
@@ -107,10 +117,10 @@ export function rebaseLinks(text: string, files: string[], before: string, after
   });
 }
 
-const encode = (path: string) =>
-  path.replace(/[ %()<>]/g, (character) => `%${character.charCodeAt(0).toString(16)}`);
+export const encode = (path: string) =>
+  path.replace(/[ %()<>#"]/g, (character) => `%${character.charCodeAt(0).toString(16)}`);
 
-function join(folder: string, path: string) {
+export function join(folder: string, path: string) {
   const parts: string[] = [];
   for (const part of (path.startsWith('/') ? path : `${folder}/${path}`).split('/')) {
     if (part === '..') parts.pop();
@@ -119,7 +129,7 @@ function join(folder: string, path: string) {
   return parts.join('/');
 }
 
-function relative(folder: string, file: string): string {
+export function relative(folder: string, file: string): string {
   if (!folder) return file;
   if (file.startsWith(`${folder}/`)) return file.slice(folder.length + 1);
   return `../${relative(folderOf(folder), file)}`;

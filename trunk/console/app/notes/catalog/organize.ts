@@ -2,16 +2,18 @@
 
 import { ChangeSet } from '@codemirror/state';
 import { findDocument } from '../../model/documents.js';
+import { baseName } from '../../model/format.js';
 import { fieldsOf } from '../../model/values.js';
 import { inSpace } from '../../model/spaces.js';
 import type { Backend, Fields } from '../../types.js';
 import { type Address, refOf } from '../address.ts';
 import { normalize, toSplices } from '../editing/changes.ts';
-import type { Replacement } from '../markdown/scan.ts';
+import { type Replacement, decode, linksIn } from '../markdown/scan.ts';
 import { propertiesOf } from '../properties/front-matter.ts';
 import { saveProperty } from '../properties/save.ts';
 import type { Catalog } from './catalog.ts';
 import { type Entry, asText, entryOf, folderOf, freeFile, safeName, stemOf } from './entry.ts';
+import type { FileMove } from './file-links.ts';
 import { rebaseLinks } from './links.ts';
 
 export class Organizer {
@@ -59,6 +61,30 @@ export class Organizer {
       failed.push(...(await this.#relocate(note, { path })));
       const plan = (text: string) => rebaseLinks(text, files, folderOf(note.file), folder);
       await this.#edit(note, 'body', plan).catch(() => failed.push(note));
+    }
+    return failed;
+  }
+
+  /** Runs `move`, and points the links of `notes` at the moved files. Resolves like `rename`. */
+  async followFiles(notes: Entry[], plan: FileMove, move: () => Promise<unknown>) {
+    // After the move, a vault drops the attachments of broken links.
+    const attachments = [];
+    for (const note of notes) attachments.push(movedAttachments(note, await this.#read(note), plan));
+    await move();
+    const failed: Entry[] = [];
+    for (const [at, note] of notes.entries()) {
+      try {
+        for (const field of ['body', 'frontMatter']) {
+          await this.#edit(note, field, (text) => plan.rewrite(note.file, text));
+        }
+        // A vault does this too, but a phone must show the picture while no computer runs.
+        const { before, after } = attachments[at];
+        if (before.length === 0) continue;
+        await this.#update(note, { attachments: { $arrayUnion: after } });
+        await this.#update(note, { attachments: { $arrayRemove: before } });
+      } catch {
+        failed.push(note);
+      }
     }
     return failed;
   }
@@ -132,6 +158,20 @@ export class Organizer {
 function vaultFiles({ attachments }: Fields) {
   const entries = [attachments].flat().map(fieldsOf);
   return entries.filter(({ version }) => version).map(({ path }) => asText(path));
+}
+
+/** The entries of a note's `attachments` whose links a move changes, and their replacements. */
+function movedAttachments({ file }: Entry, fields: Fields, plan: FileMove) {
+  const links = [fields.frontMatter, fields.body].map(asText).flatMap(linksIn);
+  const pairs = [fields.attachments].flat().map(fieldsOf).flatMap((before) => {
+    const link = links.find(({ name }) => name === decode(asText(before.target)));
+    const [path, target] = link ? [plan.target(file, link.name), plan.name(file, link)] : [];
+    if (!path || target === before.target) return [];
+    // The path of an entry without a version identifies the file that the vault made of it.
+    const moved = before.version ? { path } : {};
+    return [{ before, after: { ...before, ...moved, name: baseName(path), target } }];
+  });
+  return { before: pairs.map(({ before }) => before), after: pairs.map(({ after }) => after) };
 }
 
 export const brokenLinks = (notes: Entry[]) =>

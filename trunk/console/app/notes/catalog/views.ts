@@ -1,11 +1,14 @@
 // The orders and groups of the list. No IO.
 
+import { vaultOf } from '../address.ts';
 import { type Entry, fold, folderOf } from './entry.ts';
 
 /** With neither field, the recent notes. An empty string is the top of the folders or tags. */
 export interface View {
   folder?: string;
   tag?: string;
+  /** The vault that contains `folder`, unless that is the main one. */
+  vault?: string;
 }
 
 const { compare } = new Intl.Collator(undefined, { numeric: true });
@@ -28,6 +31,24 @@ export function contentsOf(entries: Entry[], { folder, tag }: View) {
   return {
     groups: childrenOf(wanted, entries.map(({ tags }) => tags)),
     notes: entries.filter(({ tags }) => tags.some((it) => isWithin(it, wanted))).sort(byTitle),
+  };
+}
+
+/**
+ * The notes that a view draws on, and the vaults that it lists. The notes of a deleted vault are
+ * listed with those of the main one.
+ */
+export function splitVaults(entries: Entry[], view: View, known: Map<string, { name: string }>) {
+  if (view.folder === undefined) return { entries, vaults: [] };
+  const idOf = (entry: Entry) => [vaultOf(entry)].find((id) => id && known.has(id));
+  const sizes = new Map<string | undefined, number>();
+  for (const id of view.folder || view.vault ? [] : entries.map(idOf)) {
+    sizes.set(id, (sizes.get(id) ?? 0) + 1);
+  }
+  const vaults = [...known].map(([id, { name }]) => ({ id, name, size: sizes.get(id) ?? 0 }));
+  return {
+    entries: entries.filter((entry) => idOf(entry) === view.vault),
+    vaults: vaults.filter(({ size }) => size > 0).sort((a, b) => compare(a.name, b.name)),
   };
 }
 

@@ -1,6 +1,7 @@
 // Formatting commands, for keys and toolbar buttons.
 
 import { startCompletion } from '@codemirror/autocomplete';
+import { redo, redoDepth, undo, undoDepth } from '@codemirror/commands';
 import { EditorSelection } from '@codemirror/state';
 import type { Command } from '@codemirror/view';
 
@@ -44,6 +45,12 @@ const link: Command = (view) => {
   view.dispatch({ changes, selection: { anchor: to + 2 } });
   return startCompletion(view);
 };
+
+/** `depth` counts the steps that are available. The editor's keymap has their keys. */
+export const HISTORY = [
+  { label: 'Undo', icon: 'restore', run: undo, depth: undoDepth },
+  { label: 'Redo', icon: 'redo', run: redo, depth: redoDepth },
+] as const;
 
 export const FORMATS = [
   { label: 'Checklist', icon: 'checklist', key: 'Mod-Enter', run: prefix('- [ ] ') },

@@ -9,7 +9,7 @@ import { capitalize } from '../../model/format.js';
 import { fieldsOf } from '../../model/values.js';
 import { type Place, placeOf } from '../../share/places.ts';
 import type { Api, Backend, Fields } from '../../types.js';
-import { type Address, RESCUE_COLLECTION, refOf } from '../address.ts';
+import { type Address, RESCUE_COLLECTION, newNoteId, refOf, vaultOf } from '../address.ts';
 import { asText, noteTitle, safeName } from '../catalog/entry.ts';
 import { type Organizer, brokenLinks } from '../catalog/organize.ts';
 import { Observable } from '../observable.ts';
@@ -298,8 +298,9 @@ export class NoteSession extends Observable {
     const { attachments, frontMatter } = this.#fields;
     // Attachments that are not on this device must not keep the text from being saved.
     const extras = attachments ? [{ attachments }, {}] : [{}];
+    const id = () => newNoteId(this.address.space ? undefined : vaultOf(this.address));
     const attempts = ['notes', RESCUE_COLLECTION].flatMap((collection) =>
-      extras.map((extra) => ({ extra, address: { path: `${collection}/${newId()}` } })),
+      extras.map((extra) => ({ extra, address: { path: `${collection}/${id()}` } })),
     );
     for (const [at, { extra, address }] of attempts.entries()) {
       try {

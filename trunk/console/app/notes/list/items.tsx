@@ -3,8 +3,9 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { Icon, Time } from '../../components/blocks.tsx';
+import { joinPath } from '../../files/names.ts';
 import { SharedMark } from '../../share/mark.tsx';
-import { noteHref } from '../address.ts';
+import { noteHref, vaultOf } from '../address.ts';
 import { type Entry, folderOf } from '../catalog/entry.ts';
 import { excerpt } from '../markdown/plain.ts';
 import { useWorkspace } from '../workspace.ts';
@@ -18,9 +19,9 @@ export const NoteItem = ({ note, isCurrent }: { note: Entry; isCurrent?: boolean
 );
 
 export function NoteSummary({ note }: { note: Entry }) {
-  const { places } = useWorkspace().catalog;
+  const { places, vaults } = useWorkspace().catalog;
   const text = useMemo(() => excerpt(note.start, note.title), [note]);
-  const folder = folderOf(note.file);
+  const folder = joinPath(vaults.get(vaultOf(note) ?? '')?.name ?? '', folderOf(note.file));
   return (
     <div class="grow">
       <strong class="clip">{note.title || 'Untitled'}</strong>

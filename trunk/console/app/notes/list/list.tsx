@@ -3,16 +3,18 @@
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import { Empty, ErrorNotice, Icon, Notice } from '../../components/blocks.tsx';
 import { Button, LinkButton, SearchBox } from '../../components/controls.tsx';
+import { joinPath } from '../../files/names.ts';
 import { usePod } from '../../hooks/pod.ts';
 import { OWN_APP } from '../../model/documents.js';
 import { baseName } from '../../model/format.js';
 import { Results } from '../../search/results.tsx';
 import { Warnings } from '../../share/mark.tsx';
+import type { IconName } from '../../ui/icons.js';
 import { href } from '../../ui/route.js';
 import { Actions, share } from '../actions.tsx';
 import { keyOf, noteHref } from '../address.ts';
 import { type Entry, folderOf } from '../catalog/entry.ts';
-import { type View, contentsOf, isWithin } from '../catalog/views.ts';
+import { type View, contentsOf, isWithin, splitVaults } from '../catalog/views.ts';
 import { useObserved } from '../observable.ts';
 import { useCatalog, useWorkspace } from '../workspace.ts';
 import { NoteItem, NoteSummary, Paged } from './items.tsx';
@@ -24,12 +26,16 @@ const TABS = { recent: 'Recent', folder: 'Folders', tag: 'Tags' };
 
 const kindOf = (view: View) => ('folder' in view ? 'folder' : 'tag' in view ? 'tag' : 'recent');
 
+const inVault = ({ vault }: View) => (vault ? { vault } : undefined);
+
 export function NoteList({ view, current }: Props) {
   const [words, setWords] = useState('');
   const [isSelecting, setSelecting] = useState(false);
   const [{ folder }, viewKey] = [view, JSON.stringify(view)];
   useLayoutEffect(() => setWords(''), [viewKey]);
-  const create = href('notes', { mode: 'new', ...(folder && { folder }) });
+  const space = useCatalog().vaults.get(view.vault ?? '')?.space;
+  const where = { ...(folder && { folder }), ...inVault(view), ...(space && { space }) };
+  const create = href('notes', { mode: 'new', ...where });
   const tabs = Object.entries(TABS).map(([kind, name]) => (
     <button
       aria-pressed={kind === kindOf(view)}
@@ -79,15 +85,20 @@ function Problems() {
 }
 
 function Contents({ view, current, isSelecting }: Props & { isSelecting: boolean }) {
-  const { index, revision, isComplete, error } = useCatalog();
-  const { groups, notes } = useMemo(() => contentsOf(index.entries, view), [revision]);
+  const { index, revision, isComplete, error, vaults: known } = useCatalog();
+  const { groups, notes, vaults } = useMemo(() => {
+    const { entries, vaults } = splitVaults(index.entries, view, known);
+    return { ...contentsOf(entries, view), vaults };
+  }, [revision]);
   const kind = kindOf(view);
   const group = ({ name, size }: (typeof groups)[number]) => (
-    <a key={name} class="item inline" href={href('notes', { [kind]: name })}>
-      <Icon name={kind === 'tag' ? 'hash' : 'folder'} />
-      <span class="grow clip">{baseName(name)}</span>
-      <small>{size.toLocaleString()}</small>
-    </a>
+    <Group
+      key={name}
+      icon={kind === 'tag' ? 'hash' : 'folder'}
+      name={baseName(name)}
+      size={size}
+      view={{ [kind]: name, ...inVault(view) }}
+    />
   );
   const item = (note: Entry) => (
     <NoteItem key={keyOf(note)} note={note} isCurrent={keyOf(note) === current} />
@@ -96,28 +107,43 @@ function Contents({ view, current, isSelecting }: Props & { isSelecting: boolean
     <>
       <GroupHeading view={view} />
       {!isComplete && !error && <small class="group" aria-busy="true">Reading your notes…</small>}
+      {vaults.map(({ id, name, size }) => (
+        <Group key={id} icon="notes" {...{ name, size }} view={{ folder: '', vault: id }} />
+      ))}
       <Paged items={groups}>{group}</Paged>
       {isSelecting ? <Selection notes={notes} /> : <Paged items={notes}>{item}</Paged>}
-      {isComplete && groups.length + notes.length === 0 && <Nothing view={view} />}
+      {isComplete && vaults.length + groups.length + notes.length === 0 && <Nothing view={view} />}
     </>
   );
 }
 
+type GroupProps = { icon: IconName; name: string; size: number; view: Record<string, string> };
+
+const Group = ({ icon, name, size, view }: GroupProps) => (
+  <a class="item inline" href={href('notes', view)}>
+    <Icon name={icon} />
+    <span class="grow clip">{name}</span>
+    <small>{size.toLocaleString()}</small>
+  </a>
+);
+
 function GroupHeading({ view }: Props) {
   const [context, { catalog }] = [usePod(), useWorkspace()];
-  const name = view.folder ?? view.tag;
-  if (!name) return null;
+  const name = view.folder ?? view.tag ?? '';
+  const vault = catalog.vaults.get(view.vault ?? '')?.name;
+  if (!name && !vault) return null;
   const shareFolder = async () => {
     await catalog.current();
-    const all = catalog.index.entries.filter(({ file }) => isWithin(folderOf(file), name));
+    const { entries } = splitVaults(catalog.index.entries, view, catalog.vaults);
+    const all = entries.filter(({ file }) => isWithin(folderOf(file), name));
     const own = all.filter(({ space }) => !space);
     await share(context, own.length > 0 ? own : all, baseName(name));
   };
-  const up = href('notes', { [kindOf(view)]: folderOf(name) });
+  const up = href('notes', { [kindOf(view)]: folderOf(name), ...(name && inVault(view)) });
   return (
     <div class="toolbar">
       <LinkButton kind="quiet" icon="back" label="Up one level" href={up} />
-      <h2 class="grow clip">{view.folder ?? `#${name}`}</h2>
+      <h2 class="grow clip">{view.folder === undefined ? `#${name}` : joinPath(vault ?? '', name)}</h2>
       {view.folder && (
         <Button kind="quiet" icon="spaces" label="Share folder" onClick={shareFolder} />
       )}
@@ -149,9 +175,9 @@ function Selection({ notes }: { notes: Entry[] }) {
   );
 }
 
-function Nothing({ view: { folder, tag } }: Props) {
+function Nothing({ view: { folder, tag, vault } }: Props) {
   const canImport = usePod().backend.methods.has('import.apply');
-  if (folder || tag) return <Empty icon="notes" title="No notes here" />;
+  if (folder || tag || vault) return <Empty icon="notes" title="No notes here" />;
   if (tag === '') return <Empty icon="hash" title="No tags yet" detail="Type a #tag in a note." />;
   return (
     <Empty icon="notes" title="No notes yet" detail="Write one, or bring in the notes you have.">

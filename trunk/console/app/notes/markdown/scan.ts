@@ -9,6 +9,9 @@ export const TAG = /(?<!\S)#(\p{N}*[\p{L}_][\p{L}\p{M}\p{N}_/-]*)/gu;
 export const BOX = /\[([ xX]{1,4}|[-/?!>])\]/;
 
 const INLINE_LINK = /\]\((?:<([^<>\n]+)>|((?:[^\s()]|\([^\s()]*\))+))(?: +"[^"\n]*")?\)/g;
+/** Groups: what precedes the target of a reference definition or an HTML picture, and the target. */
+const REFERENCE = /^( {0,3}\[[^^\]\n][^\]\n]*\]: +)([^\s<>]+)(?= +["'(]| *$)/gm;
+const HTML_PICTURE = /(<img\s(?:[^<>\n]*?\s)?src=")([^"<>\n]+)"/g;
 const CODE = /^[ \t>]*(`{3,}(?!.*`)|~{3,})[^]*?(?:^[ \t>]*\1|(?![^]))|(`{1,3})[^`\n].*?\2/gm;
 
 export interface Replacement {
@@ -47,9 +50,12 @@ export function linksIn(text: string): Link[] {
     link(match.index + match[0].indexOf('[[') + 2, match[1], true),
   );
   const inline = [...prose.matchAll(INLINE_LINK)]
-    .map((match) => link(match.index + (match[1] ? 3 : 2), match[1] || match[2], false))
-    .filter(({ name }) => isLocal(name));
-  return [...wiki, ...inline].filter(({ name }) => name).sort((a, b) => a.from - b.from);
+    .map((match) => link(match.index + (match[1] ? 3 : 2), match[1] || match[2], false));
+  const others = [...prose.matchAll(REFERENCE), ...prose.matchAll(HTML_PICTURE)].map((match) =>
+    link(match.index + match[1].length, match[2], false),
+  );
+  const local = [...inline, ...others].filter(({ name }) => isLocal(name));
+  return [...wiki, ...local].filter(({ name }) => name).sort((a, b) => a.from - b.from);
 }
 
 export function tagsIn(text: string) {

@@ -19,6 +19,8 @@ export interface Branch {
   value: string;
   /** A task's mark, or a callout's fold sign. */
   mark?: string;
+  /** A block's first source line, counted from 0, and the line after its last. */
+  lines?: [number, number];
 }
 
 export const parseMarkdown = (text: string) => build(parser.parse(text, {}));
@@ -68,7 +70,7 @@ function build(tokens: Token[]): Tree[] {
       for (const node of startsItem ? itemStart(token) : leaves(token)) parent.children.push(node);
     } else if (open.length > DEPTH_MAX) open.push(parent);
     else {
-      const child = container(token);
+      const child = located(container(token), token);
       parent.children.push(child);
       open.push(child);
     }
@@ -76,6 +78,7 @@ function build(tokens: Token[]): Tree[] {
   return open[0].children;
 }
 
+const located = (node: Branch, { map }: Token): Branch => (map ? { ...node, lines: map } : node);
 const attribute = (token: Token, name: string) => String(token.attrGet(name) ?? '');
 const footnoteNumber = (token: Token) => String((token.meta as { id: number }).id + 1);
 const target = (url: string) => (isLocal(url) ? decode(url) : url);
@@ -118,7 +121,7 @@ function leaves(token: Token): Tree[] {
       return [branch('code', [content])];
     case 'code_block':
     case 'fence':
-      return [branch('pre', [content], info.trim())];
+      return [located(branch('pre', [content], info.trim()), token)];
     case 'softbreak':
     case 'hardbreak':
       return [branch('br', [' '])];

@@ -5,11 +5,10 @@ import { Form } from '../../components/controls.tsx';
 import { openDialog } from '../../components/dialog.tsx';
 import { downloadAttachment } from '../../data/attachments.js';
 import { usePod } from '../../hooks/pod.ts';
-import { newId } from '../../model/documents.js';
 import type { Context } from '../../types.js';
 import { showError } from '../../ui/controls.js';
 import { href } from '../../ui/route.js';
-import { noteHref, refOf } from '../address.ts';
+import { newNoteId, noteHref, refOf, vaultOf } from '../address.ts';
 import { findAttachment } from '../attachments.tsx';
 import { folderOf, safeFolder, stemOf } from '../catalog/entry.ts';
 import { isLocal } from '../markdown/scan.ts';
@@ -72,7 +71,7 @@ async function openOrCreate(context: Context, source: Source, target: string) {
   const place = catalog.places.get(source.space);
   if (!place?.writable) throw new Error(`No note “${name}” is shared with you.`);
   const create = async () => {
-    const address = { path: `notes/${newId()}`, space: source.space };
+    const address = { path: `notes/${newNoteId(vaultOf(source))}`, space: source.space };
     const newIn = safeFolder(folderOf(name)) || folderOf(source.file);
     await workspace.open({ address, newIn, title: stemOf(name) }).flush();
     location.assign(noteHref(address, { mode: 'edit' }));

@@ -23,6 +23,7 @@ function render(node: Tree): ComponentChildren {
   if (typeof node === 'string') return node;
   const { tag, value } = node;
   const children = node.children.map(render);
+  const lines = { 'data-lines': node.lines?.join(' ') };
   switch (tag) {
     case 'link':
       return <Link target={value}>{children}</Link>;
@@ -33,14 +34,14 @@ function render(node: Tree): ComponentChildren {
     case 'heading': {
       // The page and the note's title take the first two levels.
       const level = Math.min(Math.max(Number(value) + 1, 3), 6);
-      return h(`h${level}`, { 'data-anchor': slug(textOf(node)) }, children);
+      return h(`h${level}`, { 'data-anchor': slug(textOf(node)), ...lines }, children);
     }
     case 'anchor':
       return <span data-anchor={slug(`^${value}`)} />;
     case 'task':
       return <Task node={node}>{children}</Task>;
     case 'callout':
-      return callout(node, children);
+      return callout(node, children, lines);
     case 'math':
     case 'math_block':
       return <Formula tex={value} isBlock={tag === 'math_block'} />;
@@ -53,7 +54,12 @@ function render(node: Tree): ComponentChildren {
     case 'ol':
       return <ol start={Number(value)}>{children}</ol>;
     case 'pre':
-      return <pre>{value === 'mermaid' && <small>Diagram, shown as text</small>}{children}</pre>;
+      return (
+        <pre {...lines}>
+          {value === 'mermaid' && <small>Diagram, shown as text</small>}
+          {children}
+        </pre>
+      );
     case 'table':
       return <div class="table" tabindex={0}><table>{children}</table></div>;
     case 'th':
@@ -64,7 +70,7 @@ function render(node: Tree): ComponentChildren {
     case 'hr':
       return <hr />;
     default:
-      return PLAIN.has(tag) ? h(tag, null, children) : children;
+      return PLAIN.has(tag) ? h(tag, lines, children) : children;
   }
 }
 
@@ -94,16 +100,16 @@ export const Checkbox = ({ isDone, label, onChange, children }: CheckboxProps) =
   </label>
 );
 
-function callout({ value, mark }: Branch, [title, ...body]: ComponentChildren[]) {
+function callout({ value, mark }: Branch, [title, ...body]: ComponentChildren[], lines: object) {
   const tone = TONES.find(([, types]) => types.test(value))?.[0] ?? 'plain';
   const head = [<Icon name={tone} />, <strong>{title}</strong>];
   return mark ? (
-    <details class={`callout ${tone}`} open={mark === '+'}>
+    <details class={`callout ${tone}`} open={mark === '+'} {...lines}>
       <summary>{head}</summary>
       {body}
     </details>
   ) : (
-    <div class={`callout ${tone}`} role="note">
+    <div class={`callout ${tone}`} role="note" {...lines}>
       <div>{head}</div>
       {body}
     </div>

@@ -10,13 +10,18 @@ import type { NoteSession } from '../editing/session.ts';
 import { NoteItem, Paged } from '../list/items.tsx';
 import { withoutTitle } from '../markdown/plain.ts';
 import { parseMarkdown } from '../markdown/tree.ts';
+import type { Handover } from '../position.ts';
 import { Properties } from '../properties/properties.tsx';
 import { writtenTags } from '../properties/save.ts';
 import { useCatalog } from '../workspace.ts';
 import { TagLink, scrollToSection } from './link.tsx';
 import { Checkbox, Markdown } from './markdown.tsx';
+import { useReaderPosition } from './position.ts';
 
-export function Reader({ session, section }: { session: NoteSession; section: string | null }) {
+type Props = { session: NoteSession; section: string | null; handover: Handover };
+
+export function Reader({ session, section, handover }: Props) {
+  const article = useReaderPosition(handover);
   const { text, title, fields } = session;
   const nodes = useMemo(() => withoutTitle(parseMarkdown(text), title), [text, title]);
   const written = writtenTags(fields);
@@ -28,7 +33,7 @@ export function Reader({ session, section }: { session: NoteSession; section: st
       <div class="actions">{otherTags.map((tag) => <TagLink tag={tag} />)}</div>
       <Properties session={session} />
       {!session.hasText && <Notice tone="plain">The text is too long to show, or not text.</Notice>}
-      <article class="prose" dir="auto">
+      <article ref={article} class="prose" dir="auto">
         <Markdown nodes={nodes} />
         <Checklist session={session} />
       </article>

@@ -1,0 +1,32 @@
+// Moves files, and updates the notes that link to them.
+
+import { listEntries } from '../files/contents.ts';
+import type { Folder } from '../files/folder.ts';
+import type { Context } from '../types.js';
+import { vaultOf } from './address.ts';
+import { FileMove } from './catalog/file-links.ts';
+import { vaultIn } from './vault.ts';
+import { workspaceOf } from './workspace.ts';
+
+/** Moves a file or directory. Resolves with the notes whose links could not follow it. */
+export async function moveWithLinks(context: Context, folder: Folder, path: string, to: string) {
+  const move = () => folder.backend.call('files.move', { folder: folder.id, path, to });
+  if (!folder.notes) return move().then(() => []);
+  const workspace = workspaceOf(context);
+  await workspace.flush();
+  await workspace.catalog.current();
+  const [vault, entries] = [await vaultIn(folder), await listEntries(folder, '', true)];
+  const files = entries.filter(({ kind }) => kind === 'file').map((entry) => entry.path);
+  const plan = new FileMove(files, path, to);
+  const notes = workspace.catalog.index.entries
+    .filter((note) => note.space === folder.space && vaultOf(note) === vault)
+    .filter(({ file, links }) => links.some((name) => plan.target(file, name)));
+  if (notes.length > 0 && /[#^|[\]]|(^|\/)\./.test(to)) {
+    const title = notes[0].title || 'Untitled';
+    throw new Error(
+      `The note “${title}” links to it, and a link cannot lead to a name that starts with a dot ` +
+        'or contains # ^ | [ ]. Choose another name.',
+    );
+  }
+  return workspace.organizer.followFiles(notes, plan, move);
+}
