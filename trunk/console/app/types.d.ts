@@ -47,7 +47,11 @@ export type Methods = {
     answer: { is_vault: boolean };
     event: never;
   };
-  'console.folder.notes': { request: { dir: string }; answer: Api['FolderAddAnswer']; event: never };
+  'console.folder.notes': {
+    request: { dir: string };
+    answer: Api['FolderAddAnswer'];
+    event: never;
+  };
   'console.pin.history': {
     request: { folder: string; words: string };
     answer: Methods['pin.history']['answer'];

@@ -36,7 +36,7 @@ test('a note is shared with a person who has only a phone', { skip: skip || skip
   const ben = await newPhone(t, browser, { 'pods.test': host.port });
   const read = () => readFile(join(vault, 'Shopping.md'), 'utf8').catch(() => '');
   const fileHas = (text) => until(`the file has ${text}`, async () => (await read()).includes(text));
-  const steps = [syncVault, tick, share, typeTogether, workOffline, restore, shareFolder, unshare];
+  const steps = [syncVault, tick, share, typeTogether, undoOwn, workOffline, restore, shareFolder, unshare];
   await runSteps(t, [...steps, keepOffline], { host, ana, ben, fileHas });
   assert.deepEqual([...ana.errors, ...ben.errors], []);
 });
@@ -86,6 +86,19 @@ async function typeTogether({ ana, ben }) {
   for (const [tab, name] of [[ana, 'Ben'], [ben, 'Ana']]) {
     await tab.field('Text').locator(`.cm-peer[data-name=${name}]`).waitFor({ state: 'attached' });
   }
+}
+
+/** The phone's Undo leaves what the other person typed meanwhile. */
+async function undoOwn({ ana, ben }) {
+  await ben.seesImage(ben.field('Text').locator('img[src]'));
+  await ben.field('leeks').tap();
+  await typed(ana, '- [ ] leeks');
+  await typeAtEnd(ana, ' figs');
+  await typed(ben, 'figs');
+  await ben.click('Done', 'Edit', 'Undo');
+  await typed(ana, '- [x] leeks');
+  assert.match(await editorText(ben), /figs/);
+  await ben.audit('phone-editor');
 }
 
 /** Each reaches the other only through the cloud peer. */

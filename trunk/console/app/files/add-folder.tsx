@@ -56,7 +56,7 @@ function Confirm({ dir, folder, close }: Props) {
       <strong>{dir}</strong>
       {!folder && <NotesChoice {...choice} />}
       {space && <Notice tone="warn">Its files become visible to {everyoneIn(space)}.</Notice>}
-      <Loaded state={choice.loading ? { ...plan, value: undefined, loading: true } : plan}>
+      <Loaded state={{ ...plan, loading: plan.loading || choice.loading }}>
         {(planned) => (
           <Form submit={asks(planned) ? MERGE : 'Start syncing'} onSubmit={add} onCancel={close}>
             {asks(planned) && (

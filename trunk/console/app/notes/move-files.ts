@@ -21,11 +21,13 @@ export async function moveWithLinks(context: Context, folder: Folder, path: stri
   const notes = workspace.catalog.index.entries
     .filter((note) => note.space === folder.space && vaultOf(note) === vault)
     .filter(({ file, links }) => links.some((name) => plan.target(file, name)));
-  if (notes.length > 0 && /[#^|[\]]|(^|\/)\./.test(to)) {
-    const title = notes[0].title || 'Untitled';
+  const isUnwritable = (file: string, name: string) =>
+    /[#^|[\]]|(^|\/)\.(?!\.\/)/.test(plan.name(file, { name, isWiki: true }) ?? '');
+  const blocked = notes.find(({ file, links }) => links.some((name) => isUnwritable(file, name)));
+  if (blocked) {
     throw new Error(
-      `The note “${title}” links to it, and a link cannot lead to a name that starts with a dot ` +
-        'or contains # ^ | [ ]. Choose another name.',
+      `The note “${blocked.title || 'Untitled'}” links to it, and a link cannot contain ` +
+        '# ^ | [ ] or start with a dot. Choose another name.',
     );
   }
   return workspace.organizer.followFiles(notes, plan, move);

@@ -15,7 +15,8 @@ export function Notes() {
   useAbortable((signal) => workspace.catalog.follow(monitor, signal), []);
   const [address, isNew] = [addressIn(params), params.get('mode') === 'new'];
   useLayoutEffect(() => {
-    if (isNew && !address) location.replace(`${location.hash}&id=${newNoteId(params.get('vault'))}`);
+    if (!isNew || address) return;
+    location.replace(`${location.hash}&id=${newNoteId(params.get('vault'))}`);
   }, [params]);
   // The list keeps its folder or tag while a note is open.
   const view = useRef<Record<string, string>>({});

@@ -41,14 +41,15 @@ async function hasCopiedConflict(backend: Place['backend'], path: string) {
   return documents.some(({ lost }) => lost.some(({ field }) => field !== 'original'));
 }
 
-/** Returns the path in `to`, which differs only if another document has the original path. */
+/** Returns the path in `to`, which differs only if the original path is unsuitable there. */
 export async function moveDocument(from: Place, to: Place, path: string, keepOriginal = false) {
   const original = await readFields(from, path);
   const fields = await copyAttachments(from, to, path, original);
   const isTaken = await findDocument(to.backend, { app: OWN_APP, path });
   // A space's vault would write no file for a note that names another vault.
-  const isForeign = to.space && vaultOf({ path }) && (await folderOfNote(to.backend, `notes/${newId()}`));
-  const target = isTaken || isForeign ? path.replace(/[^/]+$/, newId()) : path;
+  const fresh = path.replace(/[^/]+$/, newId());
+  const isForeign = to.space && vaultOf({ path }) && (await folderOfNote(to.backend, fresh));
+  const target = isTaken || isForeign ? fresh : path;
   await to.backend.call('data.batch', { ops: [{ op: 'create', path: target, fields }] });
   if (keepOriginal) return target;
   if (JSON.stringify(await readFields(from, path)) !== JSON.stringify(original)) {

@@ -78,11 +78,13 @@ impl List {
     }
 
     /// Chooses the oldest version that is safe. A release that reads only version 1 would sync
-    /// every directory both ways, and would upload the pod's folder.
+    /// every directory both ways, would mix vaults, and would upload the pod's folder.
     pub fn choose_version(&mut self, pod: &Path) {
         let canonical = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
         let pod = canonical(pod);
-        let is_new = |it: &Entry| !it.mode.is_two_way() || pod.starts_with(canonical(&it.dir));
+        let is_new = |it: &Entry| {
+            !it.mode.is_two_way() || it.separate_notes || pod.starts_with(canonical(&it.dir))
+        };
         self.version =
             if self.folders.iter().any(is_new) { Self::VERSION } else { Self::VERSION_MIN };
     }
@@ -223,6 +225,9 @@ mod tests {
         list.choose_version(Path::new("/var/pod"));
         assert_eq!(list.version, 1);
         list.choose_version(Path::new("/home/ana/pod"));
+        assert_eq!(list.version, 2);
+        list.folders[0].separate_notes = true;
+        list.choose_version(Path::new("/var/pod"));
         assert_eq!(list.version, 2);
     }
 

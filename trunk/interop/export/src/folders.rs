@@ -183,7 +183,7 @@ pub async fn list(
     }
 }
 
-/// Adds the notes of the vault `folder` that are at or below `path`, unless a version has their path.
+/// Adds the notes of the vault `folder` at or below `path`, unless a version has their path.
 ///
 /// With `at_ms` it adds only notes that have not changed since, and returns those that have.
 ///

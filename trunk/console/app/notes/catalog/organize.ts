@@ -68,8 +68,8 @@ export class Organizer {
   /** Runs `move`, and points the links of `notes` at the moved files. Resolves like `rename`. */
   async followFiles(notes: Entry[], plan: FileMove, move: () => Promise<unknown>) {
     // After the move, a vault drops the attachments of broken links.
-    const attachments = [];
-    for (const note of notes) attachments.push(movedAttachments(note, await this.#read(note), plan));
+    const entries = [];
+    for (const note of notes) entries.push(movedAttachments(note, await this.#read(note), plan));
     await move();
     const failed: Entry[] = [];
     for (const [at, note] of notes.entries()) {
@@ -78,7 +78,7 @@ export class Organizer {
           await this.#edit(note, field, (text) => plan.rewrite(note.file, text));
         }
         // A vault does this too, but a phone must show the picture while no computer runs.
-        const { before, after } = attachments[at];
+        const { before, after } = entries[at];
         if (before.length === 0) continue;
         await this.#update(note, { attachments: { $arrayUnion: after } });
         await this.#update(note, { attachments: { $arrayRemove: before } });

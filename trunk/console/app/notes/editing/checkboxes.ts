@@ -26,8 +26,8 @@ class Checkbox extends WidgetType {
 
   toDOM(view: EditorView) {
     const element = Object.assign(document.createElement('label'), { className: 'cm-task' });
-    const input = Object.assign(document.createElement('input'), { type: 'checkbox', tabIndex: -1 });
-    element.append(input);
+    const input = element.appendChild(document.createElement('input'));
+    Object.assign(input, { type: 'checkbox', tabIndex: -1 });
     // The cursor stays where it is, and a phone does not open its keyboard.
     element.addEventListener('mousedown', (event) => event.preventDefault());
     input.addEventListener('change', () => setTaskAt(view, view.posAtDOM(element), input.checked));

@@ -143,7 +143,7 @@ function GroupHeading({ view }: Props) {
   return (
     <div class="toolbar">
       <LinkButton kind="quiet" icon="back" label="Up one level" href={up} />
-      <h2 class="grow clip">{view.folder === undefined ? `#${name}` : joinPath(vault ?? '', name)}</h2>
+      <h2 class="grow clip">{view.tag ? `#${name}` : joinPath(vault ?? '', name)}</h2>
       {view.folder && (
         <Button kind="quiet" icon="spaces" label="Share folder" onClick={shareFolder} />
       )}

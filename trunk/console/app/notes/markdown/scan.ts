@@ -9,7 +9,7 @@ export const TAG = /(?<!\S)#(\p{N}*[\p{L}_][\p{L}\p{M}\p{N}_/-]*)/gu;
 export const BOX = /\[([ xX]{1,4}|[-/?!>])\]/;
 
 const INLINE_LINK = /\]\((?:<([^<>\n]+)>|((?:[^\s()]|\([^\s()]*\))+))(?: +"[^"\n]*")?\)/g;
-/** Groups: what precedes the target of a reference definition or an HTML picture, and the target. */
+/** Groups of these two: what precedes the target, and the target. */
 const REFERENCE = /^( {0,3}\[[^^\]\n][^\]\n]*\]: +)([^\s<>]+)(?= +["'(]| *$)/gm;
 const HTML_PICTURE = /(<img\s(?:[^<>\n]*?\s)?src=")([^"<>\n]+)"/g;
 const CODE = /^[ \t>]*(`{3,}(?!.*`)|~{3,})[^]*?(?:^[ \t>]*\1|(?![^]))|(`{1,3})[^`\n].*?\2/gm;
