@@ -133,6 +133,7 @@ test('a page reaches no file outside its transfers, and none outlives a crash', 
   assert.equal(await status('/v1/import.plan', ['markdown', outside, null]), 400);
   assert.equal(await status('/v1/app.install', { name: 'app', folder: outside }), 403);
   assert.equal(await status('/v1/console.folder.add', { dir: outside }), 403);
+  for (const method of ['is_vault', 'notes']) assert.equal(await status(`/v1/console.folder.${method}`, { dir: outside }), 403);
   assert.equal(await status('/v1/recovery.restore', { words: '', folders_to: outside }), 403);
   assert.equal(await status('/v1/pin.add', { name: 'disk', location: { address: outside } }), 403);
   assert.equal(await status(`/transfers/${id}/..%2Fescaped`, {}, 'PUT'), 400);
