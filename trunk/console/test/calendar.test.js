@@ -230,3 +230,24 @@ test('the alarms of an event without the field are its reminders', () => {
   assert.deepEqual(calendar.remindersOf({ ...WEEKLY, icalendar }), [10, 1560, 0, -540]);
   assert.deepEqual(edit({ ...WEEKLY, icalendar }, { reminders: [] }), { reminders: [] });
 });
+
+test('exceptions that missed a move of their series follow it', () => {
+  const moved = (recurrence, start, former, excluded) => ({
+    ...{ uid: 'weekly', timeZone: BERLIN, recurrence, start: time(start) },
+    ...{ formerStarts: [time(former)], icalendar: `EXDATE:${excluded}00Z\n` },
+  });
+  const [monday, tuesday] = ['2027-03-08T09:00', '2027-03-09T10:00'];
+  const weekly = moved('FREQ=WEEKLY;BYDAY=TU', tuesday, monday, '20270329T0800');
+  const one = { uid: 'weekly', start: time('2027-03-17T06:00') };
+  one.recurrenceId = time('2027-03-15T09:00');
+  assert.equal(shown(BERLIN, weekly, one), '09T11:00 17T07:00 23T11:00');
+  const current = { ...weekly, icalendar: 'EXDATE:20270316T100000Z,20270324T090000Z\n' };
+  assert.equal(shown(BERLIN, current), '09T11:00 23T11:00 30T11:00');
+  const later = moved('FREQ=WEEKLY;COUNT=1', '2027-03-15T09:00', monday, '20270308T0900');
+  assert.equal(shown(BERLIN, later), '15T10:00');
+  const twice = moved('FREQ=WEEKLY;BYDAY=MO,TU;COUNT=3', tuesday, monday, '20270315T0900');
+  assert.equal(shown(BERLIN, twice), '09T11:00 16T11:00');
+  const monthly = moved('FREQ=MONTHLY', '2027-02-02T09:00', '2027-01-20T09:00', '20270220T0900');
+  assert.equal(shown(BERLIN, monthly), '');
+  assert.equal(shown(BERLIN, { ...monthly, formerStarts: [] }), '02T10:00');
+});

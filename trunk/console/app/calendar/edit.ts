@@ -3,7 +3,7 @@
 import { changedFields, textOf, timestamp, withoutBlanks } from '../records/fields.ts';
 import type { Fields } from '../types.js';
 import { remindersOf } from './reminders.ts';
-import { expand, rulePart, withPart } from './rule.ts';
+import { WEEKDAYS, expand, rulePart, withPart } from './rule.ts';
 import { listedStarts, repeats, ruleEnd, scheduleOf, timeFields, uidOf } from './schedule.ts';
 import { replacedStart } from './schedule.ts';
 import type { EventDocument, Schedule } from './schedule.ts';
@@ -14,7 +14,6 @@ import { UTC, toInstant, toWall, zoneNamed } from './zones.ts';
 export type EventForm = ReturnType<typeof eventForm>;
 
 const TIME_INPUTS = ['allDay', 'startDate', 'startTime', 'endDate', 'endTime', 'zone'];
-const WEEKDAYS = ['SU', 'MO', 'TU', 'WE', 'TH', 'FR', 'SA'];
 
 /** The form shows times in the event's zone. An empty `zone` means a floating time. */
 export function eventForm(fields: Fields, localZone: string) {

@@ -8,6 +8,8 @@ import { compact } from './time.ts';
 /** Stops a rule such as "every second" before it blocks the page. */
 const CANDIDATES_MAX = 20_000;
 
+export const WEEKDAYS = ['SU', 'MO', 'TU', 'WE', 'TH', 'FR', 'SA'];
+
 export const rulePart = (rule: string, name: string) =>
   new RegExp(`(?:^|;)${name}=([^;]*)`).exec(rule)?.[1];
 

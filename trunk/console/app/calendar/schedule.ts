@@ -3,9 +3,10 @@
 // All-day and floating events store wall times, which are the same for every viewer. Other events
 // store instants, and repeat by the clock of their own zone.
 
-import { textOf, timeOf } from '../records/fields.ts';
+import { listOf, textOf, timeOf } from '../records/fields.ts';
 import { groupBy } from '../records/text.ts';
 import type { Fields } from '../types.js';
+import { reattach } from './reattach.ts';
 import { expand, rulePart } from './rule.ts';
 import { DAY_MS, parseCompact, properties, startOfDay } from './time.ts';
 import { UTC, type Zone, toInstant, toWall, zoneNamed } from './zones.ts';
@@ -58,6 +59,7 @@ export function scheduleOf(fields: Fields) {
     rule: fields.recurrenceId ? '' : textOf(fields.recurrence).toUpperCase(),
     lines: textOf(fields.icalendar),
     definitions,
+    formerStarts: listOf(fields.formerStarts).flatMap((it) => timeOf(it) ?? []),
   };
 }
 
@@ -83,9 +85,19 @@ export function listedStarts(schedule: Schedule, name: string): number[] {
     if (schedule.isWall || text.includes('Z')) return time;
     return toInstant(zone ? zoneNamed(zone, schedule.definitions) : schedule.zone, time);
   };
-  return properties(schedule.lines, name).flatMap(({ value, zone }) =>
+  const all = properties(schedule.lines, name).flatMap(({ value, zone }) =>
     value.split(',').flatMap((text) => read(text, zone)),
   );
+  return name === 'EXDATE' ? all.map((at) => attached(schedule, at)) : all;
+}
+
+function attached(schedule: Schedule, at: number) {
+  const { rule, zone, start, formerStarts } = schedule;
+  if (!rule || formerStarts.length === 0 || at === start) return at;
+  if (listedStarts(schedule, 'RDATE').includes(at)) return at;
+  const wall = (instant: number) => toWall(zone, instant);
+  const found = reattach(rule, wall(start), formerStarts.map(wall), wall(at));
+  return found === wall(at) ? at : toInstant(zone, found);
 }
 
 /** The last wall time at which the rule may start an occurrence. */
@@ -105,7 +117,10 @@ const seriesKey = (event: EventDocument) => [event.calendar?.key, uidOf(event)].
 /** The start of the occurrence that an edited one replaces. An all-day series goes by the date. */
 export function replacedStart(fields: Fields, series: Schedule) {
   const at = timeOf(fields.recurrenceId);
-  if (at === undefined) return undefined;
+  return at === undefined ? undefined : attached(series, namedStart(fields, series, at));
+}
+
+function namedStart(fields: Fields, series: Schedule, at: number) {
   // Only the line has the local date, but it is outdated once the series has moved.
   const { value = '' } = properties(textOf(fields.icalendar), 'RECURRENCE-ID')[0] ?? {};
   const local = parseCompact(value);
@@ -146,8 +161,8 @@ export function occurrences<E extends EventDocument>(
     const schedule = scheduleOf(event.fields);
     if (!schedule) continue;
     const others = event.fields.recurrenceId ? [] : (edited.get(seriesKey(event)) ?? []);
-    const replaced = new Set(others.map(({ fields }) => replacedStart(fields, schedule)));
     try {
+      const replaced = new Set(others.map(({ fields }) => replacedStart(fields, schedule)));
       // Two zones differ by at most 26 hours.
       const near = starts(schedule, from - schedule.length - 2 * DAY_MS, to + 2 * DAY_MS);
       const own = near.filter((at) => !replaced.has(at));
