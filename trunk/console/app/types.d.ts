@@ -21,6 +21,32 @@ export interface DiffPart {
   text: string;
 }
 
+/** An S3 target. The pod never returns `credentials`, and needs them for a new `endpoint`. */
+export interface Bucket {
+  address: string;
+  endpoint?: string;
+  region?: string;
+  credentials?: string;
+}
+
+export type PinSource = { name: string } | (({ folder: string } | { bucket: Bucket }) & { words: string });
+
+/** A file in a backup, or a directory with its totals. `path` starts with the folder's name. */
+export interface BackupEntry {
+  path: string;
+  kind: Api['FileKind'];
+  files: number;
+  bytes: number;
+  mtime_ms: number | null;
+}
+
+export interface BackupCopy {
+  to: string;
+  files: number;
+  bytes: number;
+  skipped: { path: string; reason: string }[];
+}
+
 type Content<M extends keyof operations> = operations[M]['responses'][200]['content'];
 type Line<M extends keyof operations> = Content<M>[keyof Content<M>];
 
@@ -53,15 +79,37 @@ export type Methods = {
     event: never;
   };
   'console.pin.history': {
-    request: { folder: string; words: string };
+    request: PinSource;
     answer: Methods['pin.history']['answer'];
     event: never;
   };
   'console.pin.export': {
-    request: ({ name: string } | { folder: string; words: string }) & { to: string; at_ms?: number };
+    request: PinSource & { to: string; at_ms?: number };
     answer: Methods['pin.export']['answer'];
     event: Methods['pin.export']['event'];
   };
+  'console.pin.bucket': {
+    request: { name: string; bucket: Bucket; interval_ms: number; keep: number };
+    answer: Methods['pin.add']['answer'];
+    event: Methods['pin.add']['event'];
+  };
+  'console.folder.mode': {
+    request: { folder: string; mode: Api['FolderMode'] };
+    answer: Api['FolderAddAnswer'];
+    event: never;
+  };
+  'console.folder.expire': {
+    request: Api['FolderExpireRequest'] & { space?: string };
+    answer: Api['FolderExpireAnswer'];
+    event: never;
+  };
+  /** Lists `path`, or with `to` copies it. */
+  'console.backup.read': {
+    request: { name: string; root: string; words: string; path: string; to?: string };
+    answer: { value: BackupEntry[] | BackupCopy; warnings: string[]; is_complete: boolean };
+    event: never;
+  };
+  'console.backup.close': { request: object; answer: object; event: never };
   'console.site.publish': Methods['site.publish'];
   'console.export': { request: { to: string }; answer: { complete: boolean }; event: never };
 };

@@ -99,3 +99,15 @@ export const SearchBox = ({ label, value, onInput }: SearchBoxProps) => (
     />
   </div>
 );
+
+/** The last step of a dialog. */
+export const Done = ({ close, children }: Parent<{ close: () => void }>) => (
+  <>
+    {children}
+    <div class="actions end">
+      <Button kind="primary" onClick={close}>
+        Done
+      </Button>
+    </div>
+  </>
+);

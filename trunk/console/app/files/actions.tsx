@@ -12,6 +12,7 @@ import { moveWithLinks } from '../notes/move-files.ts';
 import { Input } from '../records/editor.tsx';
 import { confirmDelete } from '../share/delete.tsx';
 import { shareFiles } from '../share/share.tsx';
+import { undoableDeletion } from '../trash/undo.ts';
 import type { Context } from '../types.js';
 import { showError } from '../ui/controls.js';
 import { listEntries } from './contents.ts';
@@ -41,7 +42,7 @@ export function PathActions({ folder, path, version }: Props) {
     confirmDelete(context, {
       title: version ? name : `${name} and all its files`,
       space,
-      remove: () => backend.call('files.delete', deletion),
+      ...undoableDeletion(backend, deletion),
       onDeleted: () => location.replace(folderLink(folder, { path: parentOf(path) })),
     });
   const share = () => shareFiles(context, { folder: id, path: path || undefined, space });

@@ -21,6 +21,7 @@ import { joinPath } from './names.ts';
 import { NotesSetting } from './notes-setting.tsx';
 import { KeepOffline } from './offline-controls.tsx';
 import { Preview } from './preview.tsx';
+import { RewindButton } from './rewind.tsx';
 import { SyncStatus } from './sync-status.tsx';
 import { hasThumbnail } from './thumbnails.ts';
 import { upload, useDrop } from './upload.tsx';
@@ -46,6 +47,7 @@ export function Directory({ folder, path }: Props) {
             Upload
           </Button>
           <Button icon="new-folder" label="New folder" onClick={create} />
+          <RewindButton folder={folder} path={path} />
         </>
       )}
       <PathActions folder={folder} path={path} />

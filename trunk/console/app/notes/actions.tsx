@@ -7,6 +7,7 @@ import { usePod } from '../hooks/pod.ts';
 import { count } from '../model/format.js';
 import { confirmDelete } from '../share/delete.tsx';
 import { shareNotes } from '../share/share.tsx';
+import { undeleteDocuments } from '../trash/undo.ts';
 import type { Context } from '../types.js';
 import { currentRoute } from '../ui/route.js';
 import { addressIn, noteHref, refOf, vaultOf } from './address.ts';
@@ -44,7 +45,8 @@ export function Actions({ notes, onDeleted }: { notes: Entry[]; onDeleted(): voi
     await workspace.flush();
     const deletion = { title: nameOf(notes), space: spaceOf(notes), ref: refOf(notes[0]) };
     const remove = () => workspace.organizer.delete(notes);
-    await confirmDelete(context, { ...deletion, remove, onDeleted });
+    const undo = () => undeleteDocuments(context.backend, notes.map(refOf), deletion.space);
+    await confirmDelete(context, { ...deletion, remove, undo, onDeleted });
   };
   const what = notes.length === 1 ? 'note' : 'notes';
   return (

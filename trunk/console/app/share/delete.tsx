@@ -1,4 +1,5 @@
 import { Notice } from '../components/blocks.tsx';
+import { offerUndo, undeleteDocuments } from '../trash/undo.ts';
 import type { Context, Ref } from '../types.js';
 import { confirmAction } from './confirm.tsx';
 import { everyoneIn, otherReaders } from './people.ts';
@@ -10,6 +11,8 @@ interface Deletion {
   ref?: Ref;
   /** Replaces the deletion of `ref`. */
   remove?(): Promise<unknown>;
+  /** Reverses `remove`. */
+  undo?(): Promise<unknown>;
   onDeleted?(): unknown;
 }
 
@@ -30,5 +33,7 @@ export async function confirmDelete(context: Context, deletion: Deletion) {
   confirmAction(context, { title: `Delete ${title}?`, submit, kind: 'danger', body }, async () => {
     await (remove ? remove() : ref && backend.call('data.delete', ref));
     onDeleted?.();
+    const undo = remove ? deletion.undo : ref && (() => undeleteDocuments(context.backend, [ref], space?.id));
+    if (undo) offerUndo(context, undo);
   });
 }

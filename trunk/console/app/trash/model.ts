@@ -1,17 +1,16 @@
 // Deleted documents and files of all places, as one list.
 
 import { OWN_APP, isUserData } from '../model/documents.js';
-import { baseName, capitalize } from '../model/format.js';
+import { capitalize } from '../model/format.js';
 import { titleOf } from '../model/values.js';
+import { matches } from '../records/text.ts';
 import { wasMoved } from '../share/move.ts';
 import { type Place, fromPlaces, listPlaces } from '../share/places.ts';
-import type { Backend, Methods } from '../types.js';
+import type { Backend } from '../types.js';
 import type { IconName } from '../ui/icons.js';
+import { deletedFiles } from './files.ts';
 
 export const PAGE = 50;
-
-/** A vault's larger Markdown files are not notes. */
-const NOTE_BYTES_MAX = 512 * 1024;
 
 const ICONS = new Map<string, IconName>([
   ['notes', 'notes'],
@@ -31,9 +30,11 @@ export interface Trashed {
   isLost?: boolean;
   /** Absent if this device lacks the history that has the item. */
   restore?(): Promise<unknown>;
+  /** The files of a deletion that took several. */
+  parts?(): Trashed[];
 }
 
-export type Filter = { app?: string; collection?: string; files?: boolean };
+export type Filter = { app?: string; collection?: string; files?: boolean; query?: string };
 
 /** The `limit` most recent deletions. */
 export async function listTrash(backend: Backend, filter: Filter, limit: number) {
@@ -46,9 +47,9 @@ export async function listTrash(backend: Backend, filter: Filter, limit: number)
     }
     if (!filter.app) {
       const { folders } = await place.backend.call('files.folders', {});
-      sources.push(...folders.map((folder) => files(place, folder)));
+      sources.push(...folders.map((folder) => deletedFiles(place.backend, folder)));
     }
-    return (await Promise.all(sources.map((source) => take(source, limit + 1)))).flat();
+    return (await Promise.all(sources.map((source) => take(source, limit + 1, filter)))).flat();
   });
   items.sort((a, b) => b.deletedMs - a.deletedMs);
   return { items: items.slice(0, limit), more: items.length > limit, warnings };
@@ -60,9 +61,15 @@ async function appsOf({ backend }: Place, { app }: Filter) {
   return [OWN_APP, ...apps].filter((one) => isUserData({ app: one, path: '' }));
 }
 
-async function take(source: AsyncGenerator<Trashed>, limit: number) {
+async function take(source: AsyncGenerator<Trashed>, limit: number, { query }: Filter) {
   const items: Trashed[] = [];
-  for await (const item of source) if (items.push(item) === limit) break;
+  const isFound = ({ title, origin }: Trashed) => !query || matches(query, [title, origin]);
+  for await (const item of source) {
+    items.push(
+      ...(isFound(item) ? [item] : (item.parts?.().filter(isFound).slice(0, limit) ?? [])),
+    );
+    if (items.length >= limit) break;
+  }
   return items;
 }
 
@@ -85,30 +92,6 @@ async function* documents(place: Place, places: Place[], app: string, collection
         deletedMs: deleted.deleted_ms,
         by,
         restore: event ? () => backend.call('data.restore', { app, path, event }) : undefined,
-      } satisfies Trashed;
-    }
-    after = page.next;
-  } while (after);
-}
-
-async function* files({ backend }: Place, info: Methods['files.create']['answer']) {
-  const folder = info.name;
-  let after: string | null | undefined;
-  do {
-    const page = await backend.call('files.trash', { folder, after, limit: PAGE + 1 });
-    for (const { path, kind, version, bytes, until_ms: until } of page.entries) {
-      const isMarkdown = path.endsWith('.md') && !/(^|\/)\./.test(path);
-      // A vault's notes are listed as documents.
-      if (info.notes && isMarkdown && bytes <= NOTE_BYTES_MAX) continue;
-      const request = kind === 'directory' ? { folder, path } : { folder, path, version };
-      yield {
-        id: `${folder} ${version}`,
-        icon: kind === 'directory' ? 'folder' : 'files',
-        title: baseName(path),
-        origin: [folder, ...path.split('/').slice(0, -1)].join(' / '),
-        deletedMs: until ?? 0,
-        isLost: page.lost?.includes(version),
-        restore: () => backend.call('files.restore', request),
       } satisfies Trashed;
     }
     after = page.next;

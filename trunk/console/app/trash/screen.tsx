@@ -1,30 +1,44 @@
 // One trash for documents and files, private and shared.
 
-import { useRef } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { Badge, Empty, Loaded, Page, Row, Time } from '../components/blocks.tsx';
-import { Button } from '../components/controls.tsx';
+import { Button, SearchBox } from '../components/controls.tsx';
 import { useLive } from '../hooks/load.ts';
 import { usePod, useRoute } from '../hooks/pod.ts';
 import { OWN_APP } from '../model/documents.js';
 import { capitalize } from '../model/format.js';
+import { Growing } from '../records/parts.tsx';
 import { SharedMark, Warnings } from '../share/mark.tsx';
 import type { Place } from '../share/places.ts';
+import { emptyTrash } from '../storage/free.tsx';
 import { toast } from '../ui/dialog.js';
 import { href } from '../ui/route.js';
 import { PAGE, type Trashed, listTrash } from './model.ts';
+import './trash.css';
 
 export function Trash() {
-  const [{ backend }, { params }] = [usePod(), useRoute()];
+  const [context, { params }] = [usePod(), useRoute()];
+  const { backend } = context;
+  const [query, setQuery] = useState('');
   const [app, collection] = ['app', 'collection'].map((name) => params.get(name) ?? undefined);
   const [files, limit] = [params.has('files'), useRef(PAGE)];
-  const load = () => listTrash(backend, { app, collection, files }, limit.current);
-  const state = useLive(load, [app, collection, files]);
+  const load = () => listTrash(backend, { app, collection, files, query }, limit.current);
+  const state = useLive(load, [app, collection, files, query]);
   const showMore = () => {
     limit.current += PAGE;
     return state.reload();
   };
+  const empty = !app && backend.methods.has('console.folder.expire') && (
+    <Button icon="trash" onClick={() => emptyTrash(context)}>
+      Empty trash
+    </Button>
+  );
   return (
-    <Page title="Trash" actions={<KindFilter collection={collection} />}>
+    <Page title="Trash" actions={empty}>
+      <div class="toolbar trash-tools">
+        <SearchBox label="Filter trash" value={query} onInput={setQuery} />
+        <KindFilter collection={collection} />
+      </div>
       <Loaded state={state}>
         {({ items, more, warnings }) => (
           <>
@@ -33,7 +47,8 @@ export function Trash() {
               {items.map((item) => (
                 <TrashRow key={`${item.place.space?.id} ${item.id}`} {...item} />
               ))}
-              {items.length === 0 && (
+              {items.length === 0 && query && <Empty icon="search" title="Nothing matches" />}
+              {items.length === 0 && !query && (
                 <Empty icon="trash" title="Nothing deleted" detail="Deleted items appear here." />
               )}
             </div>
@@ -69,9 +84,9 @@ function KindFilter({ collection }: { collection?: string }) {
 function TrashRow(item: Trashed & { place: Place }) {
   const { monitor, signal } = usePod();
   const { backend, space, writable } = item.place;
+  const [isOpen, setOpen] = useState(false);
   const restore = async () => {
-    await item.restore?.();
-    await monitor.refresh();
+    await item.restore?.().finally(() => monitor.refresh());
     toast('Restored');
   };
   const fetchHistory = async () => {
@@ -91,6 +106,7 @@ function TrashRow(item: Trashed & { place: Place }) {
     if (!backend.methods.has('data.history.fetch')) return <small>Restore it on a computer</small>;
     return <Button onClick={fetchHistory}>Fetch history</Button>;
   };
+  const toggle = isOpen ? 'Hide files' : 'Show files';
   const detail = (
     <>
       {item.origin} · Deleted <Time ms={item.deletedMs} />
@@ -98,9 +114,25 @@ function TrashRow(item: Trashed & { place: Place }) {
     </>
   );
   return (
-    <Row icon={item.icon} title={item.title} detail={detail}>
-      {item.isLost && <Badge tone="bad">Lost</Badge>}
-      {action()}
-    </Row>
+    <>
+      <Row icon={item.icon} title={item.title} detail={detail}>
+        {item.isLost && <Badge tone="bad">Lost</Badge>}
+        {item.parts && (
+          <Button kind="quiet" label={`${toggle}: ${item.title}`} onClick={() => setOpen(!isOpen)}>
+            {toggle}
+          </Button>
+        )}
+        {action()}
+      </Row>
+      {isOpen && item.parts && <Parts parts={item.parts()} place={item.place} />}
+    </>
   );
 }
+
+const Parts = ({ parts, place }: { parts: Trashed[]; place: Place }) => (
+  <div class="trash-parts">
+    <Growing items={parts}>
+      {(shown) => shown.map((part) => <TrashRow key={part.id} {...part} place={place} />)}
+    </Growing>
+  </div>
+);

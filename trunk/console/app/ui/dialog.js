@@ -5,6 +5,7 @@ import { fill, h } from './dom.js';
 import { icon } from './icons.js';
 
 const TOAST_MS = 3000;
+const ACTION_TOAST_MS = 15_000;
 
 /** @typedef {ReturnType<typeof dialog>} Dialog */
 
@@ -52,10 +53,13 @@ export function dialog(title, { shape = 'narrow', hasEdits } = {}) {
   return { show, finish, close, signal: closed.signal };
 }
 
-/** @param {string} text */
-export function toast(text) {
-  const element = h('div.toast', { popover: 'manual' }, icon('good'), text);
+/**
+ * @param {string} text
+ * @param {Node} [action] A button. The toast then stays longer.
+ */
+export function toast(text, action) {
+  const element = h('div.toast', { popover: 'manual' }, icon('good'), text, action);
   document.getElementById('toasts')?.replaceChildren(element);
   element.showPopover();
-  setTimeout(() => element.remove(), TOAST_MS);
+  setTimeout(() => element.remove(), action ? ACTION_TOAST_MS : TOAST_MS);
 }
