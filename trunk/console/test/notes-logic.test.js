@@ -91,6 +91,7 @@ test('links follow a file or directory that moves', () => {
     ['a.jpg', 'x.jpg', '[r]: ../a.jpg\n<img width="9" src="a.jpg">', '[r]: ../x.jpg\n<img width="9" src="../x.jpg">'],
     ['a.jpg', 'old/a.jpg', '![[a.jpg]] ![](../a.jpg)', '![[a.jpg]] ![](../old/a.jpg)'],
     ['trip/img', 'pics', '![](img/b%20c.jpg) ![[trip/img/b c.jpg]]', '![](../pics/b%20c.jpg) ![[pics/b c.jpg]]'],
+    ['trip', 'x/y', '![](img/b%20c.jpg) ![](../a.jpg) ![[map.png]]', '![](img/b%20c.jpg) ![](../../a.jpg) ![[map.png]]'],
     ['old/map.png', 'old/new.png', '![[map.png]] ![[old/map.png]]', '![[map.png]] ![[old/new.png]]'],
     ['a.jpg', 'd.jpg', '![[a.jpg]] ![[d.jpg]]', '![[d.jpg]] ![[old/d.jpg]]'],
     ['a.jpg', 'x.jpg', '![](https://a.example/a.jpg) [[a]] ![[gone.jpg]] a.jpg'],

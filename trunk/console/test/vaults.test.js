@@ -24,7 +24,7 @@ test('vaults are recognized, stay apart, and follow renamed pictures', { skip },
   const tab = await Tab.open(browser, pod);
   const read = (dir, name) => readFile(join(dir, name), 'utf8').catch(() => '');
   const fileIs = (dir, name, text) => until(`${name} is ${text}`, async () => (await read(dir, name)) === text);
-  await runSteps(t, [recognize, addSecond, keepApart, renamePicture], { pod, tab, home, work, fileIs });
+  await runSteps(t, [recognize, addSecond, keepApart, renamePicture, moveNotes], { pod, tab, home, work, fileIs });
   assert.deepEqual(tab.errors, []);
 });
 
@@ -104,4 +104,14 @@ async function renamePicture({ tab, pod, home, work, fileIs }) {
   await fileIs(work, 'ideas/Start.md', 'See [[Plan]] ![sketch](../media/new%20chart.svg)');
   await fileIs(work, 'media/new chart.svg', picture('plum'));
   await fileIs(home, 'Plan.md', 'Garden ![[a.svg|90]]');
+}
+
+async function moveNotes({ tab, pod, work, fileIs }) {
+  await tab.go('Files');
+  await tab.click(/^Work/, /^ideas/);
+  await (await tab.openDialog('Move', 'Move ideas')).click('media', 'Move here');
+  await fileIs(work, 'media/ideas/Start.md', 'See [[Plan]] ![sketch](../new%20chart.svg)');
+  await fileIs(work, 'media/ideas/Memo.md', 'Call Ben');
+  await pod.run('folder', 'wait');
+  assert.deepEqual((await readdir(work)).filter((name) => !name.startsWith('.')).sort(), ['Plan.md', 'media']);
 }

@@ -20,7 +20,12 @@ export async function moveWithLinks(context: Context, folder: Folder, path: stri
   const plan = new FileMove(files, path, to);
   const notes = workspace.catalog.index.entries
     .filter((note) => note.space === folder.space && vaultOf(note) === vault)
-    .filter(({ file, links }) => links.some((name) => plan.target(file, name)));
+    .filter(({ file, links }) =>
+      plan.moved(file) !== file || links.some((it) => plan.target(file, it)),
+    );
+  if (/(^|\/)\./.test(to) && notes.some(({ file }) => plan.moved(file) !== file)) {
+    throw new Error('A folder with notes cannot have a name that starts with a dot.');
+  }
   const isUnwritable = (file: string, name: string) =>
     /[#^|[\]]|(^|\/)\.(?!\.\/)/.test(plan.name(file, { name, isWiki: true }) ?? '');
   const blocked = notes.find(({ file, links }) => links.some((name) => isUnwritable(file, name)));

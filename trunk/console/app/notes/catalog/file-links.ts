@@ -37,7 +37,7 @@ class FileIndex {
   }
 }
 
-/** The move of one file or directory. In its methods, `note` is the path of the linking note. */
+/** The move of one file or directory. In its methods, `note` is the linking note's old path. */
 export class FileMove {
   #before: FileIndex;
   #after: FileIndex;
@@ -48,7 +48,7 @@ export class FileMove {
   constructor(paths: string[], from: string, to: string) {
     [this.#from, this.#to] = [from, to];
     this.#before = new FileIndex(paths);
-    this.#after = new FileIndex(paths.map((path) => this.#moved(path)));
+    this.#after = new FileIndex(paths.map((path) => this.moved(path)));
   }
 
   /**
@@ -58,21 +58,22 @@ export class FileMove {
   target(note: string, name: string) {
     const old = this.#before.resolve(note, name);
     if (!old) return undefined;
-    const [file, folder] = [this.#moved(old), folderOf(note)];
+    const [file, from] = [this.moved(old), this.moved(note)];
     // Other programs do not search by name for a link that has a directory.
-    const isStale = file !== old && name.includes('/');
-    if (isStale) return [join(folder, name), join('', name)].includes(file) ? undefined : file;
+    if ((file !== old || from !== note) && name.includes('/')) {
+      return [join(folderOf(from), name), name].includes(file) ? undefined : file;
+    }
     const isRenamed = baseName(file) !== baseName(old);
-    return isRenamed || this.#after.resolve(note, name) !== file ? file : undefined;
+    return isRenamed || this.#after.resolve(from, name) !== file ? file : undefined;
   }
 
   /** The new name of a link, before any escaping. */
   name(note: string, { name, isWiki }: Pick<Link, 'name' | 'isWiki'>) {
-    const file = this.target(note, name);
+    const [file, from] = [this.target(note, name), this.moved(note)];
     if (!file) return undefined;
-    if (!isWiki) return relative(folderOf(note), file);
+    if (!isWiki) return relative(folderOf(from), file);
     if (!name.includes('/') && this.#after.isUnique(file)) return baseName(file);
-    return this.#after.resolve(note, file) === file ? file : relative(folderOf(note), file);
+    return this.#after.resolve(from, file) === file ? file : relative(folderOf(from), file);
   }
 
   /** Labels and sizes stay. */
@@ -83,7 +84,8 @@ export class FileMove {
     });
   }
 
-  #moved(path: string) {
+  /** Where a path is afterwards. */
+  moved(path: string) {
     const isMoved = `${path}/`.startsWith(`${this.#from}/`);
     return isMoved ? this.#to + path.slice(this.#from.length) : path;
   }

@@ -65,7 +65,10 @@ export class Organizer {
     return failed;
   }
 
-  /** Runs `move`, and points the links of `notes` at the moved files. Resolves like `rename`. */
+  /**
+   * Runs `move`, points the links of `notes` at the moved files, and takes along the notes that
+   * are in a moved directory. Resolves like `rename`.
+   */
   async followFiles(notes: Entry[], plan: FileMove, move: () => Promise<unknown>) {
     // After the move, a vault drops the attachments of broken links.
     const entries = [];
@@ -85,6 +88,11 @@ export class Organizer {
       } catch {
         failed.push(note);
       }
+    }
+    for (const { path, space, file } of notes.filter((it) => plan.moved(it.file) !== it.file)) {
+      const note = this.#catalog.index.get({ path, space });
+      const free = this.freeFile({ path, space }, folderOf(plan.moved(file)), stemOf(file));
+      if (note) failed.push(...(await this.#relocate(note, { path: free })));
     }
     return failed;
   }
