@@ -1,7 +1,7 @@
 //! What users do to their files. Few names are in use, so that changes collide often.
 
 use crate::checks::listing;
-use crate::network::HOST;
+use crate::network::{HOST, Replica};
 use crate::oracle::{BINARY, Line, census, contents, lines, show};
 use crate::plan::Fault;
 use crate::volume::{Files, Node, directory};
@@ -78,7 +78,7 @@ impl World {
             all.any(|found| matches!(found, Lookup::Found(it) if !it.is_current()))
         };
         let has_successor = |id| {
-            let mut all = self.network.replicas.iter().flat_map(|replica| replica.versions());
+            let mut all = self.network.replicas.iter().flat_map(Replica::versions);
             all.any(|version| version.parents.contains(&id))
         };
         let current = self.network.replicas[device].current();
