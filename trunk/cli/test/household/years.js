@@ -26,9 +26,10 @@ const DIARY = 'diary/today';
 const ENTRY_BYTES = 3_000;
 const SCAN_BYTES = 500_000;
 
-/** Replaces a computer with a new one. */
+/** Ana replaces a computer in one step. Ben has only one, so he recovers onto the next. */
 function replaceComputer(world, pod) {
-  return FAULTS.loseDevice.run(world, { pod, wait: 1 });
+  const step = pod.role === 'ben' ? FAULTS.loseDevice : FAULTS.replaceDevice;
+  return step.run(world, { pod, wait: 1 });
 }
 
 /** Lets `days` pass, with a diary entry for each day and changes in every area. */
