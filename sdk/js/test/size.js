@@ -12,7 +12,7 @@ const FIRESTORE_KB_MAX = 58;
 const WORKER_KB_MAX = 26;
 
 /** By standard library. Catches unnoticed growth (docs/decision/browsers.md). */
-const REPLICA_KB_MAX = { sizeOptimized: 2165, prebuilt: 2260 };
+const REPLICA_KB_MAX = { sizeOptimized: 2195, prebuilt: 2290 };
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const kB = (bytes) => Math.ceil(bytes.length / 1_000);

@@ -34,10 +34,12 @@ export async function findRecord(pod, collection, title, ...flags) {
 
 /** Stores a card as earlier releases left it after its note, "secret", was cleared. */
 export async function storeOutdated(pod, dav, name) {
-  await dav(`contacts/default/${name}.vcf`, card(name, 'NOTE:secret'));
+  const content = card(name, 'NOTE:secret');
+  await dav(`contacts/default/${name}.vcf`, content);
   const { path, fields } = await findRecord(pod, 'contacts', name);
   await pod.run('data', 'delete', path);
-  await pod.run('data', 'set', path, JSON.stringify({ ...fields, note: undefined }));
+  const released = { note: undefined, davLayout: undefined, original: { v: 1, content, etag: '0', hash: '0' } };
+  await pod.run('data', 'set', path, JSON.stringify({ ...fields, ...released }));
   const { vcard, original } = (await findRecord(pod, 'contacts', name)).fields;
   for (const copy of [vcard, original.content]) assert.match(copy, /secret/);
   return path;

@@ -4,6 +4,7 @@ mod clients;
 mod devices;
 mod imports;
 mod protocol;
+mod released;
 
 use crate::spaces::{attempt, run};
 use crate::support::{Node, PATIENCE, random, until};

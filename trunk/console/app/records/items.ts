@@ -74,8 +74,11 @@ export async function createItem(backend: Backend, path: string, fields: Fields)
  */
 export async function saveChanges(backend: Backend, path: string, base: Fields, changes: Fields) {
   const loaded = Object.fromEntries(Object.keys(changes).map((name) => [name, base[name]]));
+  // Unlike a removed field, an empty list merges with an entry that another device adds.
+  const lists = Object.entries(changes).filter(([, value]) => Array.isArray(value));
+  const emptied = path.startsWith('contacts/') ? Object.fromEntries(lists) : {};
   const { collisions, current } = await backend
-    .call('data.save', { path, base: loaded, fields: toStore(changes) })
+    .call('data.save', { path, base: loaded, fields: { ...emptied, ...toStore(changes) } })
     .catch((error: unknown) => {
       if (!hasCode(error, 'not-found')) throw error;
       throw new Error('This was deleted or moved while you edited it. Look for it in Trash.');

@@ -25,7 +25,7 @@ const LINES = ['vcard', 'icalendar'];
 export async function readFields({ backend }: Place, path: string): Promise<Fields> {
   const { document } = await backend.call('data.get', { path });
   const hasUpload = isRecord(path) && 'etag' in fieldsOf(fieldsOf(document.fields).original);
-  if (document.conflicts && (await hasCopiedConflict(backend, path))) {
+  if (document.conflicts) {
     const title = titleOf(document.fields, 'Untitled');
     throw new Error(`“${title}” has conflicting edits. Resolve them under Conflicts first.`);
   }
@@ -34,12 +34,6 @@ export async function readFields({ backend }: Place, path: string): Promise<Fiel
 }
 
 const isRecord = (path: string) => /^(contacts|events)\/[^/]+$/.test(path);
-
-async function hasCopiedConflict(backend: Place['backend'], path: string) {
-  if (!isRecord(path)) return true;
-  const { documents } = await backend.call('conflict.list', { path });
-  return documents.some(({ lost }) => lost.some(({ field }) => field !== 'original'));
-}
 
 /** Returns the path in `to`, which differs only if the original path is unsuitable there. */
 export async function moveDocument(from: Place, to: Place, path: string, keepOriginal = false) {

@@ -38,7 +38,7 @@ impl Doc {
             pending: record.pending > 0,
             // No transaction may pass on the strength of outdated contents.
             at: if record.is_deferred() { Some(Position::default()) } else { record.at },
-            conflicts: record.conflicts.len(),
+            conflicts: record.reported_conflicts(path).count(),
             marked: record.marked(),
         }))
     }

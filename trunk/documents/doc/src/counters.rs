@@ -41,11 +41,11 @@ pub(crate) struct Contribution {
 }
 
 impl Contribution {
-    pub(crate) fn of(view: &Record) -> Self {
+    pub(crate) fn of(path: &DocPath, view: &Record) -> Self {
         Self {
             fields: view.value.clone(),
             is_tombstone: view.value.is_none() && *view != Record::default(),
-            is_conflicted: !view.conflicts.is_empty(),
+            is_conflicted: view.reported_conflicts(path).next().is_some(),
         }
     }
 
@@ -60,7 +60,7 @@ impl Contribution {
         if path.is_write_rules() {
             return Ok(());
         }
-        let new = Self::of(view);
+        let new = Self::of(path, view);
         let exists = new.fields.is_some();
         if self.fields.is_some() != exists {
             let (collection, _) = path.as_str().rsplit_once('/').expect("a path has two segments");

@@ -27,6 +27,7 @@ mod compact;
 mod condition;
 mod counters;
 mod data;
+mod derived;
 mod documents;
 mod earlier;
 mod event_rows;

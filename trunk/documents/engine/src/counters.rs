@@ -12,7 +12,7 @@ use rhizome_replica::space;
 /// Outside the counters' space, because a prune keeps the counters but replaces the mark.
 pub(crate) const STAMP: [u8; 1] = [0x23];
 
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
 
 impl Engine {
     /// Rebuilds the counters unless they are current. A driver whose index outlasts the process

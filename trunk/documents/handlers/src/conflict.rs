@@ -5,6 +5,7 @@ use crate::history::{self, LOOK_EVENTS};
 use crate::platform::{Platform, Progress};
 use crate::space::Spaces;
 use crate::write::{self, Wait};
+use crate::{merging, scrub};
 use rhizome_api::ApiError;
 use rhizome_api::conflict::{ListAnswer, ListRequest, ResolveRequest};
 use rhizome_api::data::WriteAnswer;
@@ -13,7 +14,7 @@ use rhizome_doc::{Batch, Mutation};
 use rhizome_engine::said;
 use rhizome_log::LogId;
 use rhizome_replica::{Access, Replica};
-use rhizome_request::Left;
+use rhizome_request::{Left, api_error};
 use rhizome_space::binding::is_within;
 use std::collections::BTreeSet;
 
@@ -115,8 +116,15 @@ pub async fn resolve_in(
     };
     let (app, wait) =
         (rhizome_request::app(request.app)?, Wait::of(request.wait, request.timeout_ms));
-    let batch = Batch::new(vec![mutation]);
-    let done = write::save_scrubbed(replica, &app, &batch).await?;
+    let mut batch = Batch::new(vec![mutation]);
+    if let Some(id) = request.take.as_deref().filter(|_| scrub::applies(&app, &batch.ops)) {
+        let path = &batch.ops[0].path;
+        let record = replica.documents(&app).record(replica.index(), path);
+        let record = record.map_err(|error| api_error::documents(&error))?.unwrap_or_default();
+        batch.ops.extend(merging::paired_times(path, &record, id));
+    }
+    let done =
+        write::save_scrubbed(replica, &app, &batch, merging::Operations::Replaceable).await?;
     write::confirm(replica, &app, &batch, done, wait).await
 }
 

@@ -3,6 +3,7 @@
 //! Each edit must see the result of the previous one, so all of them hold the replica's edit lock.
 
 use crate::context::Context;
+use crate::merging::Operations;
 use crate::platform::{EditGuard, Platform};
 use crate::write::{self, Wait};
 use rhizome_api::data::WriteAnswer;
@@ -64,7 +65,8 @@ pub(crate) async fn save(
     let (batch, mut answer) = replica
         .blocking(|| rhizome_space::plan_save(replica.index(), &documents, &request, actor))?;
     if let Some(batch) = batch {
-        answer.written = Some(commit(replica, guard, &app, &batch, Wait::of(None, None)).await?);
+        let (operations, wait) = (Operations::Replaceable, Wait::of(None, None));
+        answer.written = Some(commit(replica, guard, &app, &batch, operations, wait).await?);
     }
     Ok(answer)
 }
@@ -113,7 +115,8 @@ impl Target {
         };
         // That may have taken long. An app that was revoked meanwhile must not write.
         self.replica.yield_now().await;
-        let written = commit(&*self.replica, guard, &self.app, &Batch::new(ops), wait).await?;
+        let (replica, batch) = (&*self.replica, Batch::new(ops));
+        let written = commit(replica, guard, &self.app, &batch, Operations::Fixed, wait).await?;
         Ok(EditAnswer { version: version.to_string(), written: Some(written) })
     }
 }
@@ -124,11 +127,12 @@ async fn commit(
     mut guard: Box<dyn EditGuard + '_>,
     app: &str,
     batch: &Batch,
+    operations: Operations,
     wait: Wait,
 ) -> Result<WriteAnswer, ApiError> {
     write::admit(replica, app, batch)?;
     guard.set_writing(true);
-    let done = write::save_scrubbed(replica, app, batch).await;
+    let done = write::save_scrubbed(replica, app, batch, operations).await;
     guard.set_writing(false);
     drop(guard);
     write::confirm(replica, app, batch, done?, wait).await

@@ -13,6 +13,7 @@ mod edit;
 mod events;
 pub mod files;
 pub mod history;
+mod merging;
 mod methods;
 mod platform;
 pub mod quarantine;

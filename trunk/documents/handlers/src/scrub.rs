@@ -1,20 +1,17 @@
-//! Extends a write to contacts or events, so that a removed value also leaves the stored lines and
-//! the DAV upload. A write that only adds values stays as it is, and merges with any upload.
+//! Completes a write to contacts or events: a removed value also leaves the stored lines, and the
+//! properties that depend on an edited one follow it.
 
-mod splices;
-
+use crate::merging::{self, Operations, Write};
 use rhizome_api::ApiError;
-use rhizome_doc::{Batch, Documents, FieldOp, Merge, Mutation, Op, Record};
+use rhizome_doc::{Batch, Documents, FieldOp, Merge, Mutation, Op};
 use rhizome_lines::original::{CALENDAR_ID, ORIGINAL, upload};
-use rhizome_lines::{Kind, removes_value, scrub, scrubbed_lines};
+use rhizome_lines::reminders::REMINDERS;
+use rhizome_lines::{Kind, edited, removes_value, scrub, scrubbed_lines};
 use rhizome_log::{Index, Overlay};
 use rhizome_request::walk::Walk;
 use rhizome_request::{DEFAULT_APP, api_error};
-use rhizome_schema::{DocPath, FieldPath, Fields, Value};
-use std::collections::BTreeMap;
+use rhizome_schema::{FieldPath, Fields, Timestamp};
 use std::sync::Arc;
-
-type Records = BTreeMap<DocPath, Record>;
 
 /// Whether the mutations touch a contact or an event, and so must go through the handlers.
 #[must_use]
@@ -22,47 +19,37 @@ pub fn applies(app: &str, ops: &[Mutation]) -> bool {
     app == DEFAULT_APP && ops.iter().any(|it| Kind::of(&it.path).is_some())
 }
 
-/// The batch to write instead of `batch`. `actor` must be random.
+/// The batch to write instead of `batch`.
 pub(crate) fn plan(
     index: &dyn Index,
     batch: &Batch,
+    operations: Operations,
     is_space: bool,
-    actor: [u8; 16],
+    now_ms: u64,
 ) -> Result<Batch, ApiError> {
-    let (documents, mut batch, mut before) =
-        (Documents::new(DEFAULT_APP), batch.clone(), Records::new());
+    let (documents, mut batch) = (Documents::new(DEFAULT_APP), batch.clone());
     let check = |batch: &Batch| documents.check(&Overlay::new(index), batch);
     check(&batch).map_err(|error| api_error::write(&error))?;
     for mutation in &mut batch.ops {
-        let record = match batch.terms {
-            Some(_) => documents.committed_record(index, &mutation.path),
-            None => documents.record(index, &mutation.path),
-        };
-        let record = record.map_err(|error| api_error::documents(&error))?.unwrap_or_default();
         // A new private document stays as it is, so that importing an export restores it exactly.
-        if is_space || record.value.is_some() {
+        if is_space || matches!(documents.get(index, &mutation.path), Ok(Some(_))) {
             scrub_whole(mutation);
         }
-        before.insert(mutation.path.clone(), record);
     }
-    let mut after = before.clone();
-    if Documents::preview(&mut after, &batch, 0).is_err() {
-        // A concurrent write came first. Saving reports the refusal.
-        return Ok(batch);
-    }
-    let mut series = Vec::new();
-    for (path, record) in &after {
-        let (Some(kind), Some(old)) = (Kind::of(path), before[path].value.as_deref()) else {
-            continue;
-        };
-        let removes = record.value.as_deref().is_none_or(|new| removes_value(old, new));
-        let ops = Edit { kind, old, record, removes }.cleanup(actor);
-        batch.ops.extend((!ops.is_empty()).then(|| Mutation::update(path.clone(), ops)));
+    let (mut writes, mut series) = (merging::writes(index, &batch, &|_| true)?, Vec::new());
+    for write in &mut writes {
+        let old = write.before.value.clone().unwrap_or_default();
+        let removes = write.target.as_deref().is_none_or(|new| removes_value(&old, new));
+        let (now, sets) = (Timestamp::at_ms(now_ms), sets_reminders(write, &old));
+        let completed = |new: Arc<Fields>| Arc::new(edited(write.kind, &old, &new, sets, now));
+        write.target = write.target.take().map(completed);
+        write.resolves = true;
         let repeats = old.contains_key("recurrenceId") || old.contains_key("recurrence");
         series.extend((removes && repeats).then_some(old));
     }
+    let mut batch = merging::rewritten(batch, &writes, operations);
     let own = batch.ops.len();
-    batch.ops.extend(outdated_uploads(index, &series, &after)?);
+    batch.ops.extend(outdated_uploads(index, &series, &writes)?);
     // Write rules may protect another member's part of the series.
     if batch.ops.len() > own && check(&batch).is_err() {
         batch.ops.truncate(own);
@@ -80,47 +67,25 @@ fn scrub_whole(mutation: &mut Mutation) {
     }
 }
 
-/// One document before and after a batch.
-struct Edit<'a> {
-    kind: Kind,
-    old: &'a Fields,
-    record: &'a Record,
-    removes: bool,
+/// A program that replaces a whole event may not know the field, and must not remove its alarms.
+fn sets_reminders(write: &Write, old: &Fields) -> bool {
+    let is_named = |field: &FieldPath| field.names().first().is_some_and(|it| it == REMINDERS);
+    write.mutations.iter().any(|mutation| match &mutation.op {
+        Op::Delete => false,
+        Op::Update(ops) => ops.iter().any(|it| is_named(&it.0)),
+        Op::Set { value, merge, ops } => {
+            value.get(REMINDERS).is_some_and(|new| old.get(REMINDERS) != Some(new))
+                || matches!(merge, Merge::Fields(mask) if mask.iter().any(is_named))
+                || ops.iter().any(|it| is_named(&it.0))
+        }
+    })
 }
 
-impl Edit<'_> {
-    fn cleanup(&self, actor: [u8; 16]) -> Vec<(FieldPath, FieldOp)> {
-        let Some(new) = self.record.value.as_deref() else { return Vec::new() };
-        let mut ops = Vec::new();
-        if let Some(lines) = scrubbed_lines(self.kind, Some(self.old), new) {
-            let edit = self.text_edit(&lines, actor);
-            ops.push((
-                field(self.kind.lines_field()),
-                edit.unwrap_or(FieldOp::Assign(Value::Text(lines))),
-            ));
-        }
-        let is_outdated = !ops.is_empty() || self.removes && upload(self.old) == upload(new);
-        if is_outdated && upload(new).is_some() {
-            ops.push((field(ORIGINAL), FieldOp::DeleteField));
-        }
-        ops
-    }
-
-    /// Unlike an assignment, this merges with another device's removal of another value.
-    fn text_edit(&self, lines: &str, actor: [u8; 16]) -> Option<FieldOp> {
-        let name = self.kind.lines_field();
-        let Value::Text(current) = self.record.value.as_deref()?.get(name)? else { return None };
-        let mut text = self.record.text(&field(name)).ok()?;
-        let edit = text.edit(actor, None, &splices::between(current, lines)).ok()??;
-        Some(FieldOp::Edit(edit.change))
-    }
-}
-
-/// One upload holds a series with all its exceptions, so an edit of any of them outdates it.
+/// A released upload holds a series with all its exceptions, so an edit of any of them outdates it.
 fn outdated_uploads(
     index: &dyn Index,
-    edited: &[&Fields],
-    written: &Records,
+    edited: &[Arc<Fields>],
+    writes: &[Write],
 ) -> Result<Vec<Mutation>, ApiError> {
     let mut ops = Vec::new();
     if edited.is_empty() {
@@ -128,7 +93,8 @@ fn outdated_uploads(
     }
     let events = rhizome_request::collection("events")?;
     Walk::new(index, DEFAULT_APP, Some(&events), None).each(|path, stored| {
-        if let Some(fields) = written.get(&path).unwrap_or(&stored).value.as_deref()
+        let written = writes.binary_search_by(|it| it.path.cmp(&path));
+        if let Some(fields) = written.map_or(&stored.value, |at| &writes[at].target).as_deref()
             && upload(fields).is_some()
             && upload(fields) == stored.value.as_deref().and_then(upload)
             && edited.iter().any(|it| is_same_series(it, fields))

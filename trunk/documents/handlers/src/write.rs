@@ -1,6 +1,7 @@
 //! The write path: validates a batch, appends it as one event, and awaits a durability level.
 
 use crate::context::Context;
+use crate::merging::Operations;
 use crate::platform::{Platform, Reached};
 use crate::space::race;
 use crate::{files, receipt, scrub};
@@ -15,6 +16,8 @@ use rhizome_request::{
 use rhizome_schema::DocPath;
 use std::collections::BTreeSet;
 use std::time::Duration;
+
+pub use crate::merging::mergeable;
 
 /// The default timeout for reaching a durability level.
 pub const WAIT_DEFAULT: Duration = Duration::from_secs(30);
@@ -63,7 +66,7 @@ pub async fn write(
     wait: Wait,
 ) -> Result<WriteAnswer, ApiError> {
     admit(replica, app, batch)?;
-    let done = save_scrubbed(replica, app, batch).await?;
+    let done = save_scrubbed(replica, app, batch, Operations::Replaceable).await?;
     confirm(replica, app, batch, done, wait).await
 }
 
@@ -112,17 +115,18 @@ pub fn checked_body(replica: &dyn Platform, app: &str, batch: &Batch) -> Result<
     body.map_err(|error| api_error::write(&error))
 }
 
-/// Like [`save`], but values that the batch removes from a contact or event also leave its copies.
+/// Like [`save`], but completes the edits of contacts and events, and makes them merge.
 pub(crate) async fn save_scrubbed(
     replica: &dyn Platform,
     app: &str,
     batch: &Batch,
+    operations: Operations,
 ) -> Result<WriteDone, ApiError> {
     if !scrub::applies(app, &batch.ops) {
         return save(replica, app, batch).await;
     }
-    let (index, actor) = (replica.index(), replica.random_actor());
-    let scrubbed = replica.blocking(|| scrub::plan(index, batch, replica.is_space(), actor))?;
+    let (index, is_space, now_ms) = (replica.index(), replica.is_space(), replica.tick().now_ms);
+    let scrubbed = replica.blocking(|| scrub::plan(index, batch, operations, is_space, now_ms))?;
     save(replica, app, &scrubbed).await
 }
 

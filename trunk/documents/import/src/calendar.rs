@@ -13,7 +13,8 @@ mod zones;
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use rhizome_lines::EVENT_FIELDS;
+use rhizome_lines::reminders::{self, REMINDERS};
+use rhizome_lines::{EVENT_FIELDS, parsed, standardized};
 
 use crate::contacts::UNIQUE_ID_BYTES_MIN;
 use crate::content_lines::{self, Line, Lines, find, mapped_fields, split_nested};
@@ -111,17 +112,15 @@ fn document(origin: &Origin<'_>, path: &str, lines: Vec<Line>, header: &Header) 
     own.retain(|line| line.name != "DTSTAMP");
     own.extend(nested);
     let used: BTreeSet<&str> = own.iter().filter_map(|line| line.parameter("TZID")).collect();
-    draft.optional(
-        "vtimezone",
-        Some(
-            &used
-                .into_iter()
-                .filter_map(|id| zones.stored(id).or(header.zones.stored(id)))
-                .collect::<String>(),
-        ),
-    );
+    let definitions =
+        used.into_iter().filter_map(|id| zones.stored(id).or(header.zones.stored(id)));
+    draft.optional("vtimezone", Some(&standardized(&parsed(&definitions.collect::<String>()))));
+    let minutes = reminders::read(&own, draft.fields.contains_key("start"));
+    if !minutes.is_empty() {
+        draft.unhashed(REMINDERS, Field::List(minutes.into_iter().map(Field::Int).collect()));
+    }
     content_lines::detach(&mut own, origin.options, &mut draft);
-    draft.text("icalendar", content_lines::stored(&own));
+    content_lines::store(&mut draft, "icalendar", &own);
     let method = header.method.clone();
     draft.revision =
         Some(Box::new(Revision { stamped, method, ..Revision::of_event(&draft.fields) }));

@@ -23,7 +23,7 @@ impl Cancellation {
         let mut changes = Fields::from([("status".to_owned(), Field::text("CANCELLED"))]);
         changes.extend(self.stamped.map(|it| ("stampedAt".to_owned(), Field::TimestampMicros(it))));
         if let Some(text) = event.get("icalendar").and_then(Field::as_text) {
-            let (mut own, nested) = split_nested(text.lines().filter_map(Line::parse).collect());
+            let (mut own, nested) = split_nested(rhizome_lines::parsed(text));
             let sequence = self.sequence.map(|it| Line::new("SEQUENCE", it.to_string()));
             for line in sequence.into_iter().chain([Line::new("STATUS", "CANCELLED")]) {
                 own.retain(|it| it.name != line.name);

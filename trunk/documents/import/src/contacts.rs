@@ -75,7 +75,7 @@ fn document(origin: &Origin<'_>, path: &str, mut lines: Vec<Line>) -> Draft {
         draft.texts("members", members);
     }
     content_lines::detach(&mut lines, origin.options, &mut draft);
-    draft.text("vcard", content_lines::stored(&lines));
+    content_lines::store(&mut draft, "vcard", &lines);
     draft
 }
 

@@ -6,6 +6,8 @@
 mod read;
 
 use data_encoding::BASE64;
+use rhizome_lines::attached::{self, PLACEHOLDER};
+use rhizome_lines::{parsed, settled, standardized};
 
 use crate::field::{Field, Fields};
 use crate::import::Draft;
@@ -19,9 +21,6 @@ pub(crate) use read::Lines;
 pub(crate) use rhizome_lines::{
     Line, add_labels, apply_edits, escape, find, mapped_fields, split_nested, stored,
 };
-
-/// Stands in a kept line for base64 data that became an attachment; the index follows.
-const PLACEHOLDER: &str = "rhizome-attachment:";
 
 /// A line has at most 75 bytes, including the space that marks a continuation.
 const FOLD_BYTES: usize = 74;
@@ -41,14 +40,18 @@ pub(crate) fn restored(
         }
         Some(line)
     };
-    fields
-        .get(name)
-        .and_then(Field::as_text)
-        .unwrap_or_default()
-        .lines()
-        .filter_map(Line::parse)
-        .filter_map(restore)
-        .collect()
+    let mut lines = parsed(fields.get(name).and_then(Field::as_text).unwrap_or_default());
+    attached::resolve(&mut lines, fields);
+    settled(lines).into_iter().filter_map(restore).collect()
+}
+
+/// Stores lines in the field `name`. Their spelling does not count as a change for a later import.
+pub(crate) fn store(draft: &mut Draft, name: &str, lines: &[Line]) {
+    let (text, standard) = (stored(lines), standardized(lines));
+    if text != standard {
+        draft.unhashed(name, Field::Text(text));
+    }
+    draft.text(name, standard);
 }
 
 /// A component as it appears in a file: folded, with CRLF line ends.

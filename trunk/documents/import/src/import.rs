@@ -325,6 +325,11 @@ impl Draft {
         }
     }
 
+    /// Sets a field that is stored as `field`, but counts as it was set before for the hash.
+    pub(crate) fn unhashed(&mut self, name: &str, field: Field) {
+        self.unhashed.insert(name.to_owned(), field);
+    }
+
     pub(crate) fn finish(self, key: &ItemKey, path: &str) -> ImportedItem {
         let content_hash = content_hash(&self.collection, &self.fields);
         let mut fields = self.fields;

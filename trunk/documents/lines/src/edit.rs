@@ -48,15 +48,10 @@ fn replace(lines: &mut Vec<Line>, slots: &[usize], edited: Vec<Line>) {
         }
     }
     lines.extend(edited);
-    for line in lines.iter().filter(|line| !is_annotation(line)) {
+    for line in lines.iter().filter(|line| !line.is_annotation()) {
         orphans.remove(line.group.as_deref().unwrap_or_default());
     }
     lines.retain(|line| line.group.as_ref().is_none_or(|group| !orphans.contains(group)));
-}
-
-/// Whether the line only describes another line of its group.
-fn is_annotation(line: &Line) -> bool {
-    line.name == LABEL || line.name == "X-ABADR" || line.name.starts_with("X-APPLE-SUB")
 }
 
 fn single(mut line: Line, item: &Field, shape: Shape) -> Option<Line> {
@@ -180,7 +175,7 @@ fn set_parts(line: &mut Line, names: &[&str], item: &Field) {
 fn set_label(line: &mut Line, label: Option<&str>, lines: &mut Vec<Line>, groups: &mut Groups) {
     let candidates = 0..if line.group.is_some() { lines.len() } else { 0 };
     let members: Vec<usize> = candidates.filter(|at| lines[*at].group == line.group).collect();
-    let is_own = members.iter().filter(|at| !is_annotation(&lines[**at])).count() == 1;
+    let is_own = members.iter().filter(|at| !lines[**at].is_annotation()).count() == 1;
     let old = members.into_iter().find(|at| is_own && lines[*at].name == LABEL);
     match (label.filter(|label| !label.is_empty()), old) {
         (None, _) => line.group = None,

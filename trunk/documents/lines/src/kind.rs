@@ -6,6 +6,26 @@ use crate::mapping::{Mapping, Shape};
 
 const VALUES: Shape = Shape::Entries(&["value"]);
 
+pub(crate) const ADDRESS: [&str; 7] =
+    ["poBox", "extended", "street", "city", "region", "postalCode", "country"];
+
+/// The fields that say when an event is. They are written together, and so merge as one value.
+pub const TIME_FIELDS: [&str; 6] = ["start", "end", "due", "allDay", "timeZone", "floating"];
+
+/// The field with the starts that a series had before it was moved, the oldest first.
+pub const FORMER_STARTS: &str = "formerStarts";
+
+/// How concurrent edits of a field combine.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Merging {
+    /// As a text, by whole lines.
+    Lines,
+    /// As a list, by entry.
+    List,
+    /// As a set.
+    Set,
+}
+
 /// The fields of a contact.
 pub const CONTACT_FIELDS: [Mapping; 13] = [
     ("name", "FN", Shape::Text),
@@ -14,11 +34,7 @@ pub const CONTACT_FIELDS: [Mapping; 13] = [
     ("emails", "EMAIL", VALUES),
     ("phones", "TEL", VALUES),
     ("urls", "URL", VALUES),
-    (
-        "addresses",
-        "ADR",
-        Shape::Entries(&["poBox", "extended", "street", "city", "region", "postalCode", "country"]),
-    ),
+    ("addresses", "ADR", Shape::Entries(&ADDRESS)),
     ("organization", "ORG", Shape::List(';')),
     ("jobTitle", "TITLE", Shape::Text),
     ("birthday", "BDAY", Shape::Date),
@@ -65,6 +81,21 @@ impl Kind {
         match self {
             Self::Contact => "vcard",
             Self::Event => "icalendar",
+        }
+    }
+
+    /// How a field merges. `None` if the later assignment wins.
+    pub fn merging(self, field: &str) -> Option<Merging> {
+        match (self, field) {
+            _ if field == self.lines_field() => Some(Merging::Lines),
+            (_, "attachments") | (Self::Event, "reminders" | FORMER_STARTS) => Some(Merging::Set),
+            (Self::Contact, "members") => Some(Merging::List),
+            // Its items are the levels of one name.
+            (_, "organization") => None,
+            _ => {
+                let is_list = self.mappings().iter().any(|it| it.0 == field && it.2.is_list());
+                is_list.then_some(Merging::List)
+            }
         }
     }
 

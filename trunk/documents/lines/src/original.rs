@@ -1,11 +1,19 @@
-//! The field `original`: the text that a DAV client uploaded, valid until a field changes.
+//! The field `original`, in which earlier releases stored the text that a DAV client uploaded. It
+//! is valid until a field changes.
 
 use data_encoding::HEXLOWER;
 use rhizome_schema::{Fields, Value};
 use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
+
+use crate::kind::Kind;
+use crate::line::{Line, parsed, stored};
 
 /// The name of the field.
 pub const ORIGINAL: &str = "original";
+
+/// The field that replaces it. It has the order, case and folding of an upload, but no values.
+pub const LAYOUT: &str = "davLayout";
 
 /// The field with the name of a resource.
 pub const HREF: &str = "href";
@@ -56,4 +64,23 @@ pub(crate) fn rehashed(fields: &Fields) -> Option<Fields> {
     let hash = hash(etag, uid.trim(), [fields]);
     upload.insert("hash".to_owned(), Value::Text(hash));
     Some(upload)
+}
+
+/// The lines as the upload spells them, or `None` if that changes nothing. Earlier releases stored
+/// their names in upper case.
+pub fn respelled(kind: Kind, fields: &Fields) -> Option<String> {
+    let texts = (upload(fields)?.get("content")?, fields.get(kind.lines_field())?);
+    let (Value::Text(content), Value::Text(text)) = texts else { return None };
+    let key = |line: &Line| format!("{}:{}", line.standard_head(), line.value.trim_end());
+    let mut heads = BTreeMap::new();
+    for line in parsed(&content.replace("\n ", "\n\t").replace("\r\n", "\n").replace("\n\t", "")) {
+        heads.insert(key(&line), line.head());
+    }
+    let mut lines = parsed(text);
+    for line in lines.iter_mut().filter(|line| line.name != "BEGIN" && line.name != "END") {
+        if let Some(head) = heads.get(&key(line)) {
+            line.spell(head);
+        }
+    }
+    Some(stored(&lines)).filter(|it| it != text)
 }

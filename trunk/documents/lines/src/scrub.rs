@@ -1,15 +1,16 @@
 //! Takes the values that a record's fields no longer have out of its lines and its upload.
 
+use rhizome_block::SharedSort;
 use rhizome_schema::{BLOB_KEY, Fields, Value};
 
 use crate::convert::import_fields;
 use crate::edit::apply_edits;
 use crate::field::{self, Field};
 use crate::group;
-use crate::kind::Kind;
-use crate::line::{Line, split_nested};
-use crate::mapping::{self, Mapping, has_value};
-use crate::original::{self, ORIGINAL};
+use crate::kind::{ADDRESS, Kind};
+use crate::line::{Line, parsed, split_nested, stored};
+use crate::mapping::{self, Mapping, Shape, has_value};
+use crate::original::{self, LAYOUT, ORIGINAL};
 
 /// Exceptions refer to the stored lines of their series, so these stay, like its times.
 const STRUCTURAL: [&str; 2] = ["UID", "RRULE"];
@@ -23,6 +24,7 @@ pub fn scrub(kind: Kind, fields: &mut Fields) {
     let is_outdated = original::upload(fields) != original::rehashed(fields).as_ref();
     if let Some(lines) = scrubbed_lines(kind, None, fields) {
         fields.insert(kind.lines_field().to_owned(), Value::Text(lines));
+        fields.remove(LAYOUT);
     }
     if is_outdated {
         fields.remove(ORIGINAL);
@@ -41,10 +43,9 @@ pub fn removes_value(before: &Fields, after: &Fields) -> bool {
 /// The lines without removed values, or `None` if they have none or are an attachment. `before` is
 /// the document before the current edit.
 pub fn scrubbed_lines(kind: Kind, before: Option<&Fields>, document: &Fields) -> Option<String> {
-    let fields = import_fields(document);
-    let text = fields.get(kind.lines_field())?.as_text()?;
-    let stored = split_nested(text.lines().filter_map(Line::parse).collect());
-    let (mut own, mut nested) = stored.clone();
+    let (fields, before) = (import_fields(document), before.map(import_fields));
+    let given = split_nested(parsed(fields.get(kind.lines_field())?.as_text()?));
+    let (mut own, mut nested) = given.clone();
     for &mapping in kind.mappings() {
         let (name, property, shape) = mapping;
         let new = fields.get(name);
@@ -57,8 +58,17 @@ pub fn scrubbed_lines(kind: Kind, before: Option<&Fields>, document: &Fields) ->
             own.retain(|line| !is_derived(line, property, old, new));
             blank_alarm_copies(&mut nested, old);
         }
+        // The lines may lack the previous value, and an extended value outdates its copies too.
+        if let Some(before) = before.as_ref().filter(|it| it.get(name) != new) {
+            let previous = before.get(name).unwrap_or(&Field::Null);
+            let earlier = before.get(kind.lines_field()).and_then(Field::as_text).unwrap_or("");
+            let is_stale = |line: &Line| is_derived(line, property, previous, new);
+            own.retain(|line| !is_stale(line) || !earlier.contains(&line.written()));
+            blank_alarm_copies(&mut nested, previous);
+        }
         let is_cleared = new.is_none_or(|it| it.items().is_empty() || it.as_text() == Some(""));
-        if is_cleared && (old.is_some() || before.is_some_and(|it| it.contains_key(name))) {
+        if is_cleared && (old.is_some() || before.as_ref().is_some_and(|it| it.contains_key(name)))
+        {
             own.retain(|line| line.name != property);
         }
     }
@@ -67,10 +77,10 @@ pub fn scrubbed_lines(kind: Kind, before: Option<&Fields>, document: &Fields) ->
         group::apply_edits(&fields, &mut edited);
         own.retain(|line| group::member(line).is_none() || edited.contains(line));
     }
-    (own != stored.0).then(|| respelled(text, &[own, nested].concat()))
+    (own != given.0 || nested != given.1).then(|| stored(&[own, nested].concat()))
 }
 
-fn is_retained(old: &Field, new: Option<&Field>) -> bool {
+pub(crate) fn is_retained(old: &Field, new: Option<&Field>) -> bool {
     match (old, new) {
         _ if Some(old) == new => true,
         (Field::Text(old), Some(Field::Text(new))) => new.contains(old.as_str()),
@@ -82,7 +92,11 @@ fn is_retained(old: &Field, new: Option<&Field>) -> bool {
 
 /// A single value is blanked if the output stays the same. Two devices then make the same
 /// deletion, which merges, and later edits of the field leave the lines alone.
-fn without_old_value(mapping: Mapping, fields: &field::Fields, old: &[Line]) -> Vec<Line> {
+pub(crate) fn without_old_value(
+    mapping: Mapping,
+    fields: &field::Fields,
+    old: &[Line],
+) -> Vec<Line> {
     let (_, property, shape) = mapping;
     let output = |lines: &[Line]| {
         let mut lines = lines.to_vec();
@@ -95,14 +109,24 @@ fn without_old_value(mapping: Mapping, fields: &field::Fields, old: &[Line]) -> 
             line.parameters.retain(|it| !DERIVED_PARAMETERS.contains(&it.0.as_str()));
         }
     }
-    if edited == old || shape.is_list() {
+    if edited == old || matches!(shape, Shape::Entries(_) | Shape::People) {
         return edited;
     }
     let mut blanked = edited.clone();
-    if let Some(line) = blanked.iter_mut().find(|line| has_value(line, property)) {
+    if shape.is_list() {
+        // Output does not reuse the empty line of a list.
+        blanked.retain(|line| line.name != property);
+    } else if let Some(line) = blanked.iter_mut().find(|line| has_value(line, property)) {
         line.value.clear();
     }
-    if output(&blanked) == edited { blanked } else { edited }
+    if sorted(&output(&blanked)) == sorted(&edited) { blanked } else { edited }
+}
+
+/// The written lines, regardless of their order.
+pub(crate) fn sorted(lines: &[Line]) -> Vec<String> {
+    let mut written = Vec::from_iter(lines.iter().map(Line::written));
+    written.shared_sort();
+    written
 }
 
 /// Whether `line` repeats a removed value of `property` in another form.
@@ -112,16 +136,26 @@ fn is_derived(line: &Line, property: &str, old: &Field, new: Option<&Field>) -> 
         | ("LOCATION", "GEO" | "X-APPLE-STRUCTURED-LOCATION")
         | ("LOCATION", "X-MICROSOFT-LOCATIONS" | "X-MICROSOFT-LOCATIONDISPLAYNAME")
         | ("FN", "SORT-STRING" | "X-EVOLUTION-FILE-AS") => true,
-        ("ADR", "GEO") => !streets(new).any(|street| streets(Some(old)).any(|it| it == street)),
+        ("ADR", "GEO") => !old.items().is_empty() && unchanged_streets(old, new).next().is_none(),
         ("ADR", "LABEL") => {
-            !streets(new).any(|street| line.text().lines().any(|it| it.trim() == street))
+            let text = line.text();
+            let is_labeled = |street: &str| text.lines().any(|it| it.trim() == street);
+            let is_replaced = !old.items().iter().all(|it| has_place(new, it));
+            is_replaced && !unchanged_streets(old, new).any(is_labeled)
         }
         _ => false,
     }
 }
 
-fn streets(addresses: Option<&Field>) -> impl Iterator<Item = &str> {
-    addresses.into_iter().flat_map(Field::items).filter_map(|it| mapping::text(it, "street"))
+fn unchanged_streets<'a>(old: &'a Field, new: Option<&'a Field>) -> impl Iterator<Item = &'a str> {
+    let unchanged = old.items().iter().filter(move |it| has_place(new, it));
+    unchanged.map(|it| mapping::text(it, "street").unwrap_or_default())
+}
+
+/// Whether one of the addresses differs from `address` at most in its types and label.
+fn has_place(addresses: Option<&Field>, address: &Field) -> bool {
+    let is_same = |other: &Field| ADDRESS.iter().all(|it| other.get(it) == address.get(it));
+    addresses.into_iter().flat_map(Field::items).any(is_same)
 }
 
 /// Many programs copy the title or description into each alarm, where the property is required.
@@ -131,21 +165,6 @@ fn blank_alarm_copies(nested: &mut [Line], old: &Field) {
             line.value.clear();
         }
     }
-}
-
-/// Writes `lines`. Those that `text` has keep their spelling, and its unreadable lines stay.
-fn respelled(text: &str, lines: &[Line]) -> String {
-    let mut written: Vec<String> = lines.iter().map(Line::written).collect();
-    for raw in text.lines() {
-        match Line::parse(raw).as_ref().map(Line::written) {
-            None => written.push(raw.to_owned()),
-            Some(normal) if normal == raw => {}
-            Some(normal) => {
-                written.iter_mut().filter(|it| **it == normal).for_each(|it| raw.clone_into(it));
-            }
-        }
-    }
-    written.into_iter().map(|line| line + "\n").collect()
 }
 
 #[cfg(test)]

@@ -79,10 +79,11 @@ fn contested(
     record: &Record,
     name: &impl Fn(&LogId) -> String,
 ) -> Option<Contested> {
-    (!record.conflicts.is_empty()).then(|| Contested {
+    let lost = Vec::from_iter(record.reported_conflicts(path).map(|it| lost(it, name)));
+    (!lost.is_empty()).then(|| Contested {
         path: path.as_str().to_owned(),
         fields: record.value.as_deref().map(fields_json),
-        lost: record.conflicts.iter().map(|conflict| lost(conflict, name)).collect(),
+        lost,
     })
 }
 

@@ -14,6 +14,7 @@ mod collections;
 mod conditions;
 mod failure;
 mod filter;
+mod layout;
 mod mapping;
 mod multistatus;
 mod objects;

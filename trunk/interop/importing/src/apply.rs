@@ -17,6 +17,7 @@ use rhizome_import::{
     eta_ms, stored_value,
 };
 use rhizome_node::documents::attachments::Leftovers;
+use rhizome_node::documents::writes::mergeable;
 use rhizome_request::DEFAULT_APP;
 use rhizome_schema::{DOCUMENT_BYTES_MAX, DocPath, Fields, Value, json};
 use std::ops::ControlFlow;
@@ -370,7 +371,10 @@ impl Writing<'_> {
     }
 
     fn write(&self, ops: Vec<Mutation>) -> Result<(), ApiError> {
-        let body = Batch::new(ops).to_body();
+        let batch = Batch::new(ops);
+        let merging = mergeable(self.job.identity.handle.index(), batch.clone())?;
+        // Edits can be larger than the documents, for which the event was sized.
+        let body = merging.to_body().or_else(|_| batch.to_body());
         let body = body.map_err(|error| rhizome_node::api_error::write(&error.into()))?;
         let write = self.job.identity.handle.write(DEFAULT_APP, None, body);
         self.job.runtime.block_on(write)?;

@@ -2,7 +2,7 @@
 //!
 //! A DAV client or an earlier release can leave them in the stored lines and in the upload.
 
-use rhizome_lines::original::{ORIGINAL, upload};
+use rhizome_lines::original::{LAYOUT, ORIGINAL, upload};
 use rhizome_lines::{Kind, scrubbed_lines};
 use rhizome_schema::json::fields_from_tree;
 use serde_json::Value;
@@ -11,6 +11,7 @@ use serde_json::Value;
 pub(crate) fn hide_removed(path: &str, json: &mut Value) {
     let Some(kind) = kind(path) else { return };
     let (parsed, Value::Object(shown)) = (fields_from_tree(json), json) else { return };
+    shown.remove(LAYOUT);
     let Ok(fields) = parsed else {
         shown.retain(|name, _| name != ORIGINAL && name != kind.lines_field());
         return;
@@ -26,7 +27,7 @@ pub(crate) fn hide_removed(path: &str, json: &mut Value) {
 /// Whether an attachment holds the lines or the upload of a contact or event.
 pub(crate) fn is_raw_copy(path: &str, pointer: &str) -> bool {
     let field = pointer.split('/').nth(1).unwrap_or_default();
-    kind(path).is_some_and(|kind| [ORIGINAL, kind.lines_field()].contains(&field))
+    kind(path).is_some_and(|kind| [ORIGINAL, LAYOUT, kind.lines_field()].contains(&field))
 }
 
 fn kind(path: &str) -> Option<Kind> {

@@ -37,7 +37,7 @@ async fn offline_edits_in_a_client_and_the_console_merge_and_keep_unknown_proper
     let (merged, copy) = (one.receives(ZOE, &edits).await, other.receives(ZOE, &edits).await);
     assert_eq!((&merged.etag, &merged.body), (&copy.etag, &copy.body));
     let text = merged.body.replace("\r\n ", "");
-    let unknown = ["X-PET;X-KIND=cat:Mia", "PREF=1:zoe@", "ITEM1.X-ABLABEL:Club", "//Example//"];
+    let unknown = ["X-PET;X-KIND=cat:Mia", "PREF=1:zoe@", "item1.X-ABLabel:Club", "//Example//"];
     assert!(unknown.iter().all(|it| text.contains(it)) && text.contains(&photo()), "{text}");
     other.sync(BOOK, &synced.token()).has(&merged.etag);
     assert_eq!(run(&laptop, "conflict list")["documents"], json!([]));

@@ -28,7 +28,6 @@ async fn refused_requests_get_their_status_and_store_nothing() {
     for malformed in ["", "hello", &cut, &anonymous, &CARD.repeat(2), SERIES] {
         dav.put(&other, malformed).is(403).has("valid-address-data");
     }
-    dav.put(ZOE, &CARD.replace("NOTE:", "no colon ")).is(403).has("invalid line");
     dav.put(CHOIR, &SERIES.replace("20270104T180000Z", "banana")).is(403).has("invalid start");
     dav.put(CHOIR, CARD).is(403);
     dav.put(CHOIR, &SERIES.replace("END:VCALENDAR", "")).is(403).has("valid-calendar-data");

@@ -10,7 +10,7 @@ use futures_util::FutureExt;
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_doc::{Batch, Documents, Op};
 use rhizome_handlers::write::WAIT_MAX;
-pub use rhizome_handlers::write::{WAIT_DEFAULT, Wait, place, save, write, write_own};
+pub use rhizome_handlers::write::{WAIT_DEFAULT, Wait, mergeable, place, save, write, write_own};
 use rhizome_home::blocking::block_in_place;
 use rhizome_log::LogId;
 use rhizome_replica::Replica;

@@ -115,7 +115,7 @@ impl Work<'_, '_> {
         let view = load(self.overlay, &self.keys.view(path))?;
         let (path, shown) = (path.clone(), Doc::of(path, &view));
         places.insert(path.clone(), all.len());
-        let counted = Contribution::of(&view);
+        let counted = Contribution::of(&path, &view);
         Ok(all.push_mut(Cached { path, shown, counted, view, committed: None, is_dirty: false }))
     }
 

@@ -9,7 +9,7 @@ const TITLES: [&str; 3] = ["title", "name", "subject"];
 const BODIES: [&str; 3] = ["body", "text", "description"];
 
 /// Source formats that repeat other fields.
-const SKIPPED: [&str; 5] = ["vcard", "icalendar", "original", "html", "headers"];
+const SKIPPED: [&str; 6] = ["vcard", "icalendar", "original", "davLayout", "html", "headers"];
 
 /// Selects a document's content, or `None` to hide it. Always use the same one for a collection.
 pub type Extract = fn(&Fields) -> Option<Content<'_>>;

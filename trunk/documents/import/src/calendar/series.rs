@@ -48,6 +48,15 @@ impl Pattern {
         has_weekday && (local.time() == self.start.time() || self.is_subdaily())
     }
 
+    /// Like [`Self::may_include`], and also checks the day of a plain monthly or yearly rule.
+    fn fits(&self, utc: DateTime, zones: &Zones) -> bool {
+        let is_by_date = matches!(self.part("FREQ"), Some("MONTHLY" | "YEARLY"))
+            && self.part("BYDAY").is_none()
+            && !self.has_fixed_days();
+        let has_day = self.notation.local(utc, zones).day() == self.start.day();
+        self.may_include(utc, zones) && (has_day || !is_by_date)
+    }
+
     fn is_subdaily(&self) -> bool {
         matches!(self.part("FREQ"), Some("HOURLY" | "MINUTELY" | "SECONDLY"))
     }
@@ -78,24 +87,54 @@ impl Pattern {
 pub(super) struct Series {
     pub(super) before: Pattern,
     pub(super) after: Pattern,
+    /// The starts that it had earlier, in UTC, the oldest first.
+    pub(super) former_starts: Vec<DateTime>,
 }
 
 impl Series {
+    fn between(before: Pattern, after: Pattern) -> Self {
+        Self { before, after, former_starts: Vec::new() }
+    }
+
+    /// The new UTC time of an exception that a device wrote before it learned of a move.
+    pub(super) fn reattached(&self, utc: DateTime, zones: &Zones) -> Option<DateTime> {
+        let Self { before, after, former_starts } = self;
+        let is_attached = || before.fits(utc, zones) || after.fits(utc, zones);
+        if former_starts.is_empty() || is_attached() {
+            return None;
+        }
+        former_starts.iter().rev().find_map(|start| {
+            let former = Pattern { start: after.notation.local(*start, zones), ..after.clone() };
+            let mut back = Self::between(after.clone(), former);
+            back.follow_rule(zones);
+            let forth = Some(Self::between(back.after, back.before));
+            let forth = forth.filter(|it| it.before.fits(utc, zones))?;
+            after.notation.utc(forth.shifted(after.notation.local(utc, zones))?, zones)
+        })
+    }
+
     pub(super) fn has_moved(&self) -> bool {
         self.before.start != self.after.start || self.before.notation != self.after.notation
     }
 
     /// Moves the rule, `EXDATE` and `RDATE` in the lines of the main component.
     pub(super) fn follow(&mut self, lines: &mut Vec<Line>, zones: &Zones) {
-        if !self.has_moved() {
-            return;
-        }
-        if let Some(rule) = lines.iter_mut().find(|line| line.name == "RRULE") {
+        if self.has_moved()
+            && let Some(rule) = lines.iter_mut().find(|line| line.name == "RRULE")
+        {
             self.follow_rule(zones);
             rule.value.clone_from(&self.after.rule);
         }
         for mut line in std::mem::take(lines) {
-            if !matches!(line.name.as_str(), "EXDATE" | "RDATE") {
+            let is_detached = |value: &str| {
+                let one = Line { parameters: line.parameters.clone(), ..Line::new("", value) };
+                self.before.read(&one, zones).and_then(|utc| self.reattached(utc, zones)).is_some()
+            };
+            let moves = match line.name.as_str() {
+                "EXDATE" => self.has_moved() || line.value.split(',').any(is_detached),
+                name => name == "RDATE" && self.has_moved(),
+            };
+            if !moves {
                 lines.push(line);
                 continue;
             }
@@ -129,7 +168,7 @@ impl Series {
     }
 
     fn moved_until(&self, zones: &Zones) -> Option<String> {
-        let Self { before, after } = self;
+        let Self { before, after, .. } = self;
         let until = before.part("UNTIL").filter(|it| Some(*it) == after.part("UNTIL"))?;
         let mut line = Line::new("", until);
         let mut last = before.notation.local(before.read(&line, zones)?, zones);
@@ -147,7 +186,10 @@ impl Series {
 
     /// The new UTC time of an occurrence. One that fits only the new pattern has already moved.
     pub(super) fn occurrence(&self, utc: DateTime, zones: &Zones) -> DateTime {
-        let Self { before, after } = self;
+        let Self { before, after, .. } = self;
+        if let Some(reattached) = self.reattached(utc, zones) {
+            return reattached;
+        }
         if !self.has_moved() || !before.may_include(utc, zones) && after.may_include(utc, zones) {
             return utc;
         }
@@ -157,7 +199,7 @@ impl Series {
 
     /// Works in local time, so that changes of the UTC offset have no effect.
     fn shifted(&self, local: DateTime) -> Option<DateTime> {
-        let Self { before, after } = self;
+        let Self { before, after, .. } = self;
         let (from, to, day) = (before.start.date(), after.start.date(), local.date());
         let has_same_days =
             ["BYDAY", "BYMONTHDAY"].iter().all(|it| before.part(it) == after.part(it));

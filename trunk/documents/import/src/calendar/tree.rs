@@ -54,6 +54,7 @@ impl Component {
                     let Some(parent) = open.last_mut() else { return Some(ended) };
                     parent.children.push(ended);
                 }
+                "" if open.is_empty() => {}
                 _ => open.last_mut()?.properties.push(Property(line)),
             }
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::civil::DateTime;
+use rhizome_lines::{FORMER_STARTS, parsed};
 
 use super::notation::{Notation, UTC};
 use super::series::{Pattern, Series};
@@ -69,7 +70,10 @@ impl CalendarWriter {
             self.overrides.push(Override { offset, uid, line, time, notation });
             own.drain(..=at);
         } else if let Some(after) = Pattern::of(&own, &self.zones) {
-            let mut series = Series { before: before.unwrap_or_else(|| after.clone()), after };
+            let starts = fields.get(FORMER_STARTS).into_iter().flat_map(Field::items);
+            let former_starts = starts.filter_map(as_time).collect();
+            let before = before.unwrap_or_else(|| after.clone());
+            let mut series = Series { before, after, former_starts };
             series.follow(&mut own, &self.zones);
             self.series.insert(uid, series);
         }
@@ -96,7 +100,7 @@ impl CalendarWriter {
     /// Adds the document's zones, and renames those that another document defines differently.
     /// Returns the notation of its times.
     fn add_zones(&mut self, fields: &Fields, lines: &mut [Line]) -> Notation {
-        let definitions = restored(fields, "vtimezone", &|_| None);
+        let definitions = parsed(fields.get("vtimezone").and_then(Field::as_text).unwrap_or(""));
         let names: BTreeMap<String, String> = definitions
             .split(|line| line.value == "VTIMEZONE")
             .filter_map(|zone| self.zones.add_distinct(zone))
@@ -148,8 +152,9 @@ impl CalendarWriter {
         let (zones, mut line) = (&self.zones, one.line.clone());
         let stored = Moment::parse(&line).and_then(|moment| zones.utc(&moment)).map(to_utc);
         let is_edited = stored != Some(one.time);
+        let is_detached = |series: &Series| series.reattached(one.time, zones).is_some();
         match self.series.get(&one.uid) {
-            Some(series) if is_edited || series.has_moved() => {
+            Some(series) if is_edited || series.has_moved() || is_detached(series) => {
                 let is_final =
                     stored.is_some() && is_edited && series.after.may_include(one.time, zones);
                 let time = if is_final { one.time } else { series.occurrence(one.time, zones) };
@@ -173,8 +178,12 @@ fn edit_texts(fields: &Fields, lines: &mut Vec<Line>) {
 }
 
 fn time_of(fields: &Fields, name: &str) -> Option<DateTime> {
-    match fields.get(name) {
-        Some(Field::TimestampMicros(micros)) => Some(to_utc(*micros)),
+    as_time(fields.get(name)?)
+}
+
+fn as_time(field: &Field) -> Option<DateTime> {
+    match field {
+        Field::TimestampMicros(micros) => Some(to_utc(*micros)),
         _ => None,
     }
 }

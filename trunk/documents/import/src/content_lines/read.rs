@@ -15,6 +15,9 @@ use crate::text::{decode, guess_non_latin, unix_lines, utf_16_by_zeros};
 /// Line limit of one card or event.
 const LINES_MAX: usize = 100_000;
 
+/// Apple's location is not continued beyond this size.
+const PLACE_BYTES_MAX: usize = 8 << 10;
+
 /// An iterator over the lines of a file.
 #[derive(Default)]
 pub(crate) struct Lines {
@@ -61,7 +64,7 @@ impl Lines {
             let at = self.at;
             match self.next() {
                 Some(line) if line.is("END", name) => return Ok(lines),
-                Some(line) if !line.is("BEGIN", name) => lines.push(line),
+                Some(line) if !interrupts(&line, name) => lines.push(line),
                 _ => {
                     self.at = at;
                     break;
@@ -161,6 +164,8 @@ impl Lines {
                 }
             } else if matches!(rest.get(next), Some(b' ' | b'\t')) {
                 self.at += 1;
+            } else if is_unfinished_place(&line) && ends_place(&rest[next..]) {
+                line.extend(b"\\n");
             } else if !line.is_empty() {
                 break;
             }
@@ -195,22 +200,12 @@ impl Lines {
     }
 
     fn parse(&mut self, raw: &[u8]) -> Option<Line> {
-        let mut is_quoted = false;
-        let colon = raw.iter().position(|byte| {
-            is_quoted ^= *byte == b'"';
-            *byte == b':' && !is_quoted
-        })?;
-        let mut head = self.text(raw[..colon].trim_ascii(), None)?;
+        let colon = Line::colon(raw)?;
+        let spelled = self.text(raw[..colon].trim_ascii(), None)?;
+        let mut head = spelled.clone();
         let label = self.take_custom_label(&mut head);
         let mut line = Line::parse(&format!("{}:", with_parameter_names(&head)))?;
-        line.label = label.or_else(|| custom_type(&line));
-        for (_, values) in line
-            .parameters
-            .iter_mut()
-            .filter(|(name, _)| ["TYPE", "ENCODING", "VALUE"].contains(&name.as_str()))
-        {
-            values.iter_mut().for_each(|value| value.make_ascii_uppercase());
-        }
+        line.label = label.or_else(|| custom_type(&line, &head));
         let charset =
             line.parameter("CHARSET").and_then(|label| Encoding::for_label(label.as_bytes()));
         let value = match line.parameter("ENCODING") {
@@ -219,13 +214,17 @@ impl Lines {
         };
         line.value = match line.name.as_str() {
             "BEGIN" | "END" => value.trim().to_uppercase(),
-            _ => unix_lines(value.trim_end_matches(' '))
+            _ => unix_lines(if is_free_text(&line) { &value } else { value.trim_end_matches(' ') })
                 .replace('\n', "\\n")
                 .replace(|it: char| it.is_ascii_control() && it != '\t', ""),
         };
         line.parameters.retain(|(name, values)| {
             name != "CHARSET" && (name != "ENCODING" || values.iter().any(|it| it.starts_with('B')))
         });
+        match line.name.as_str() {
+            "BEGIN" | "END" => line.spelling = None,
+            _ => line.spell(&spelled),
+        }
         Some(line)
     }
 }
@@ -238,14 +237,45 @@ impl Iterator for Lines {
             let raw = self.unfold()?;
             match self.parse(&raw) {
                 Some(line) => return Some(line),
-                None if raw.trim_ascii().is_empty() => {}
-                None => self.warn(LossKind::Omitted(format!(
-                    "invalid line {:?}",
-                    cut(&String::from_utf8_lossy(&raw), 60)
-                ))),
+                None if self.is_legacy || raw.trim_ascii().is_empty() => {}
+                None => {
+                    let text = self.text(raw.trim_ascii(), None).unwrap_or_default();
+                    let warning = format!("kept the invalid line {:?} as it is", cut(&text, 60));
+                    self.warn(LossKind::Assumed(warning));
+                    return Some(Line::new("", text));
+                }
             }
         }
     }
+}
+
+/// Whether `line` cannot be part of the component `name`, whose `END` must then be missing.
+fn interrupts(line: &Line, name: &str) -> bool {
+    let starts_entry = || ["VEVENT", "VTODO", "VJOURNAL"].iter().any(|it| line.is("BEGIN", it));
+    let leaves = || line.is("BEGIN", "VCALENDAR") || line.is("END", "VCALENDAR");
+    line.is("BEGIN", name) || name != "VCARD" && (starts_entry() || leaves())
+}
+
+/// Whether the line ends within the parameters of Apple's location, which can have raw line breaks.
+fn is_unfinished_place(line: &[u8]) -> bool {
+    line.len() < PLACE_BYTES_MAX
+        && starts_with(line, "X-APPLE-STRUCTURED-LOCATION;")
+        && (!line.contains(&b':') || line.iter().filter(|it| **it == b'"').count() % 2 == 1)
+        && !line.windows(5).any(|word| word == b":geo:")
+}
+
+/// Whether the coordinates follow before the next component starts or ends.
+fn ends_place(rest: &[u8]) -> bool {
+    let near = String::from_utf8_lossy(&rest[..rest.len().min(PLACE_BYTES_MAX)]);
+    let near = near.replace('\r', "").replace("\n ", "");
+    near.split_once(":geo:").is_some_and(|(it, _)| !it.contains("END:V") && !it.contains("BEGIN:V"))
+}
+
+/// Whether trailing spaces are part of the value, and so cannot make it invalid.
+fn is_free_text(line: &Line) -> bool {
+    let names = "FN N NOTE TITLE ROLE ORG NICKNAME TEL ADR SUMMARY DESCRIPTION LOCATION COMMENT";
+    line.parameter("ENCODING").is_none()
+        && (line.name.starts_with("X-") || names.split(' ').any(|name| name == line.name))
 }
 
 fn starts_with(bytes: &[u8], prefix: &str) -> bool {
@@ -253,13 +283,16 @@ fn starts_with(bytes: &[u8], prefix: &str) -> bool {
 }
 
 /// The label in `TEL;X-Boat` or `TEL;TYPE=X-Boat`, Android's notation for a plain word.
-fn custom_type(line: &Line) -> Option<String> {
+fn custom_type(line: &Line, head: &str) -> Option<String> {
     let is_entry = line.group.is_none() && ["TEL", "EMAIL", "ADR", "URL"].contains(&&*line.name);
     let is_neutral =
         |kind: &str| ["PREF", "INTERNET"].iter().any(|it| kind.eq_ignore_ascii_case(it));
     let mut types = line.values("TYPE").filter(|kind| !is_neutral(kind));
     let only = types.next().filter(|_| is_entry && types.next().is_none())?;
     let label = only.strip_prefix(['X', 'x'])?.strip_prefix('-')?;
+    // Types are in upper case, and `head` has the original.
+    let at = head.to_ascii_uppercase().rfind(only).map(|at| at + "X-".len());
+    let label = at.map_or(label, |at| &head[at..at + label.len()]);
     (!label.is_empty() && !is_neutral(label)).then(|| label.to_owned())
 }
 

@@ -8,6 +8,7 @@ mod events;
 mod exports;
 mod formats;
 mod json;
+mod lines;
 mod mail;
 mod notes;
 mod posts;

@@ -27,7 +27,7 @@ fn removed_values_leave_a_card_with_their_labels() {
         ("TITLE:a|TITLE:b|", r#"{"jobTitle": "c"}"#, "TITLE:c|TITLE:b|"),
         ("A.TEL:1|A.X-ABLABEL:x|TEL:2|", r#"{"phones": [{"value": "2"}]}"#, "TEL:2|"),
         ("TEL;PREF=1:1|", r#"{"phones": [{"value": "2"}]}"#, "TEL;PREF=1:2|"),
-        ("CATEGORIES:a,b|", r#"{"tags": ["b"]}"#, "CATEGORIES:b|"),
+        ("CATEGORIES:a,b|", r#"{"tags": ["b"]}"#, ""),
         ("ADR;LABEL=a:;;a;;;;|LABEL:a|", r#"{"addresses": [{"street": "b"}]}"#, "ADR:;;b;;;;|"),
         ("MEMBER:a|MEMBER:b|", r#"{"kind": "group", "members": ["b"]}"#, "MEMBER:b|"),
     ] {

@@ -1,30 +1,31 @@
-//! Turns the body of a PUT into mutations. Only changed fields are written, so that concurrent
-//! edits of other fields survive.
+//! Turns the body of a PUT into mutations. Only what differs from the served text is written, so
+//! that concurrent edits of other properties survive.
 
 use super::digest;
 use super::failure::{Failure, Result};
-use super::resource::{Document, LONG_TEXTS, ORIGINAL, PLACEMENT, Resource, recurrence_id};
+use super::resource::{Document, LAYOUT, LONG_TEXTS, ORIGINAL, PLACEMENT, Resource, recurrence_id};
 use super::target::Kind;
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{FieldOp, Mutation};
 use rhizome_import::{
     Component, ImportedItem, LossKind, ResourceError, read_icalendar, read_vcard, stored_value,
 };
+use rhizome_lines::{TIME_FIELDS, uploaded};
 use rhizome_schema::{BlobRef, DocPath, FieldPath, Fields, Value};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// A larger original, usually one with a photo, is an attachment: lists load whole documents.
-const ORIGINAL_BYTES_MAX: usize = 8 << 10;
+/// A larger layout is an attachment: lists load whole documents.
+const LAYOUT_BYTES_MAX: usize = 8 << 10;
 
 /// A longer text is an attachment, as in an import.
 const TEXT_BYTES_MAX: usize = 96 << 10;
 
-/// The properties that clients rewrite with every edit.
-const BOOKKEEPING: [&str; 4] = ["REV", "PRODID", "LAST-MODIFIED", "X-MOZ-GENERATION"];
+/// The fields that follow the upload even if it has them as they were served.
+const ALWAYS_WRITTEN: [&str; 6] = ["vcard", "icalendar", "attachments", "reminders", "uid", "type"];
 
-/// The fields of an event that readers combine with its stored lines.
-const SCHEDULE: [&str; 6] = ["start", "due", "allDay", "timeZone", "floating", "recurrence"];
+/// The attachments of an upload, with their contents.
+type Contents = Vec<(BlobRef, Vec<u8>)>;
 
 /// What mapping needs from the replica.
 pub(super) trait Storage {
@@ -56,8 +57,11 @@ impl<'a> Upload<'a> {
             };
             invalid(condition, &error.to_string())
         })?;
+        // Any other line that cannot be interpreted is kept, and served as it is.
         for loss in read.items.iter().flat_map(|item| &item.losses) {
-            if let LossKind::Omitted(part) = &loss.what {
+            if let LossKind::Omitted(part) = &loss.what
+                && ["an invalid start time", "an invalid recurrenceId time"].contains(&&**part)
+            {
                 return Err(invalid(data, part));
             }
         }
@@ -74,31 +78,37 @@ impl<'a> Upload<'a> {
         placement: &Fields,
         storage: &mut dyn Storage,
     ) -> Result<Vec<Document>> {
-        let old = BTreeMap::from_iter(old.iter().map(|it| (recurrence_id(&it.fields), it)));
-        let (mut documents, mut seen) = (Vec::new(), BTreeSet::new());
+        let (mut all, mut contents) = (BTreeMap::new(), Contents::new());
         for item in &self.items {
-            let mut fields = stored_fields(item, storage)?;
-            let occurrence = recurrence_id(&fields);
-            if !seen.insert(occurrence) {
+            let fields = stored_fields(item, storage, &mut contents)?;
+            if all.insert(recurrence_id(&fields), (item, fields)).is_some() {
                 let cause = "two components describe the same occurrence";
                 return Err(Failure::explained("C:valid-calendar-object-resource", cause));
             }
+        }
+        let (old, mut documents) = (predecessors(old, &all), Vec::new());
+        for (occurrence, (item, mut fields)) in all {
             documents.push(match old.get(&occurrence) {
-                Some(old) => self.edited(old, fields),
+                Some(old) => self.edited(old, item, fields),
                 None => {
                     fields.extend(placement.clone());
                     self.created(item, fields, storage)?
                 }
             });
         }
-        let content = match self.text.len() <= ORIGINAL_BYTES_MAX {
-            true => Value::Text(self.text.to_owned()),
-            false => storage.attach(self.text.as_bytes(), self.kind.media_type(), None)?.to_value(),
-        };
         let mut resource = Resource::new(self.kind, &self.uid, documents);
-        let original = resource.original_field(self.text, content);
+        // No line refers to an attachment that the upload lacks.
+        let load = |blob: &BlobRef| {
+            let found = contents.iter().find(|it| it.0.link == blob.link);
+            Ok(found.map(|it| it.1.clone()).unwrap_or_default())
+        };
+        let store = |delta: Vec<u8>| match delta.len() <= LAYOUT_BYTES_MAX {
+            true => Ok(Value::Bytes(delta)),
+            false => Ok(storage.attach(&delta, "application/cbor", None)?.to_value()),
+        };
+        let layout = resource.layout_field(self.text, &load, store)?;
         if let Some(first) = resource.documents.first_mut() {
-            Arc::make_mut(&mut first.fields).insert(ORIGINAL.to_owned(), original);
+            Arc::make_mut(&mut first.fields).insert(LAYOUT.to_owned(), layout);
         }
         Ok(resource.documents)
     }
@@ -114,40 +124,44 @@ impl<'a> Upload<'a> {
         Ok(document)
     }
 
-    fn edited(&self, old: &Document, mut fields: Fields) -> Document {
-        // A field that the client never received, such as an app's, is not the client's to delete.
-        let served = self.outline(old).unwrap_or_default();
-        let served = read(self.kind, served.as_bytes()).ok();
+    /// Keeps each field that the client returned as it was served, or never received.
+    fn edited(&self, old: &Document, item: &ImportedItem, mut fields: Fields) -> Document {
+        let served = Resource::new(self.kind, &self.uid, vec![old.clone()]).outline();
+        let served = read(self.kind, served.unwrap_or_default().as_bytes()).ok();
         let served = served.as_ref().and_then(|it| it.items.first());
-        for (name, value) in old.fields.iter().filter(|it| it.0 != ORIGINAL) {
-            let is_foreign = served.is_some_and(|it| !it.fields.contains_key(name));
-            if is_foreign && !SCHEDULE.contains(&&**name) || PLACEMENT.contains(&&**name) {
-                fields.entry(name.clone()).or_insert_with(|| value.clone());
-            }
-        }
-        let new = Document { path: old.path.clone(), fields: Arc::new(fields) };
-        self.with_old_lines(old, &new).unwrap_or(new)
-    }
-
-    /// Keeps the stored lines if the other fields express the whole edit. All unknown properties
-    /// share that one field, so rewriting it would conflict with another device's change to them.
-    fn with_old_lines(&self, old: &Document, new: &Document) -> Option<Document> {
-        let name = self.kind.pick("vcard", "icalendar");
-        new.text(name)?;
-        let mut kept = new.clone();
-        let lines = Value::Text(old.text(name)?.to_owned());
-        Arc::make_mut(&mut kept.fields).insert(name.to_owned(), lines);
-        let essence = |document: &Document| {
-            let mut object = Component::parse(&self.outline(document)?)?;
-            normalize(&mut object);
-            Some(object.to_text())
+        let is_same =
+            |name: &str| served.is_some_and(|it| it.fields.get(name) == item.fields.get(name));
+        let is_moved = self.kind == Kind::Events && !TIME_FIELDS.into_iter().all(is_same);
+        let is_kept = |name: &str| {
+            let is_written = ALWAYS_WRITTEN.contains(&name) && fields.contains_key(name)
+                || is_moved && TIME_FIELDS.contains(&name);
+            PLACEMENT.contains(&name) || is_same(name) && !is_written
         };
-        let is_moved = SCHEDULE.iter().any(|it| old.fields.get(*it) != new.fields.get(*it));
-        (!is_moved && essence(&kept)? == essence(new)?).then_some(kept)
+        let names = old.fields.keys().chain(fields.keys());
+        let names = names.filter(|name| *name != ORIGINAL && *name != LAYOUT && is_kept(name));
+        for name in BTreeSet::from_iter(names.cloned()) {
+            match old.fields.get(&name) {
+                Some(value) => fields.insert(name, value.clone()),
+                None => fields.remove(&name),
+            };
+        }
+        let kind = self.kind.pick(rhizome_lines::Kind::Contact, rhizome_lines::Kind::Event);
+        Document { path: old.path.clone(), fields: Arc::new(uploaded(kind, &old.fields, fields)) }
     }
+}
 
-    fn outline(&self, document: &Document) -> Option<String> {
-        Resource::new(self.kind, &self.uid, vec![document.clone()]).outline()
+/// The stored document that each uploaded occurrence continues. A client that moves a series gives
+/// its exceptions new recurrence ids, in the same order.
+fn predecessors<'a>(
+    old: &'a [Document],
+    new: &BTreeMap<Option<i64>, (&ImportedItem, Fields)>,
+) -> BTreeMap<Option<i64>, &'a Document> {
+    let old = BTreeMap::from_iter(old.iter().map(|it| (recurrence_id(&it.fields), it)));
+    let series = old.get(&None).zip(new.get(&None));
+    let is_moved = series.is_some_and(|(old, new)| old.fields.get("start") != new.1.get("start"));
+    match is_moved && old.len() == new.len() && !old.keys().eq(new.keys()) {
+        true => new.keys().copied().zip(old.into_values()).collect(),
+        false => old,
     }
 }
 
@@ -195,16 +209,25 @@ fn read(kind: Kind, body: &[u8]) -> std::result::Result<rhizome_import::Resource
     }
 }
 
-fn stored_fields(item: &ImportedItem, storage: &mut dyn Storage) -> Result<Fields> {
+fn stored_fields(
+    item: &ImportedItem,
+    storage: &mut dyn Storage,
+    contents: &mut Contents,
+) -> Result<Fields> {
     let (mut blobs, mut fields) = (BTreeMap::new(), Fields::new());
+    let mut attach = |bytes: &[u8], media_type: &str, name: Option<&str>| -> Result<BlobRef> {
+        let blob = storage.attach(bytes, media_type, name)?;
+        contents.push((blob.clone(), bytes.to_vec()));
+        Ok(blob)
+    };
     for file in &item.attachments {
         let Some(bytes) = &file.embedded else { continue };
-        blobs.insert(file.id.clone(), storage.attach(bytes, &file.media_type, Some(&file.name))?);
+        blobs.insert(file.id.clone(), attach(bytes, &file.media_type, Some(&file.name))?);
     }
     for (name, field) in &item.fields {
         let stored = match field.as_text().filter(|_| LONG_TEXTS.contains(&name.as_str())) {
             Some(text) if text.len() > TEXT_BYTES_MAX => {
-                storage.attach(text.as_bytes(), "text/plain; charset=utf-8", None)?.to_value()
+                attach(text.as_bytes(), "text/plain; charset=utf-8", None)?.to_value()
             }
             _ => stored_value(field, &blobs)
                 .map_err(|it| ApiError::from_error(Problem::INTERNAL, &it))?,
@@ -212,10 +235,4 @@ fn stored_fields(item: &ImportedItem, storage: &mut dyn Storage) -> Result<Field
         fields.insert(name.clone(), stored);
     }
     Ok(fields)
-}
-
-fn normalize(component: &mut Component) {
-    component.properties.retain(|it| !BOOKKEEPING.contains(&it.name()));
-    component.properties.sort_by(|one, other| one.name().cmp(other.name()));
-    component.children.iter_mut().for_each(normalize);
 }

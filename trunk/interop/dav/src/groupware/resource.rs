@@ -2,18 +2,20 @@
 
 use super::digest;
 use super::failure::Result;
+use super::layout::Delta;
 use super::target::{DEFAULT, Kind, is_segment};
 use rhizome_import::{CalendarWriter, Field, vcard_text};
 use rhizome_lines::{import_fields, original};
 use rhizome_schema::{BlobRef, DocPath, Fields, Value};
 use std::sync::Arc;
 
-pub(super) use original::{CALENDAR, CALENDAR_ID, HREF, ORIGINAL, PLACEMENT};
+pub(super) use original::{CALENDAR, CALENDAR_ID, HREF, LAYOUT, ORIGINAL, PLACEMENT};
 
 /// The texts that are attachments when they are very long.
 pub(super) const LONG_TEXTS: [&str; 4] = ["vcard", "note", "icalendar", "description"];
 
 const ORIGINAL_VERSION: i64 = 1;
+const LAYOUT_VERSION: i64 = 1;
 
 /// Returns the content of an attachment.
 pub(super) type Load<'a> = &'a dyn Fn(&BlobRef) -> Result<Vec<u8>>;
@@ -91,8 +93,13 @@ impl Resource {
             return Some(Version { etag: etag.to_owned(), bytes });
         }
         let (text, mut blobs) = (self.outline()?, Vec::new());
+        if let Some((_, version)) = self.layout(|| Some(digest(&text))) {
+            return Some(version);
+        }
         let fields = self.documents.iter().flat_map(|it| it.fields.iter());
-        fields.filter(|it| it.0 != ORIGINAL).for_each(|it| BlobRef::gather(it.1, &mut blobs));
+        fields
+            .filter(|it| it.0 != ORIGINAL && it.0 != LAYOUT)
+            .for_each(|it| BlobRef::gather(it.1, &mut blobs));
         let bytes = blobs.is_empty().then_some(text.len() as u64);
         let etag = digest(blobs.iter().fold(text, |text, blob| text + &blob.link.to_string()));
         Some(Version { etag, bytes })
@@ -103,7 +110,7 @@ impl Resource {
         match self.original() {
             Some((Value::Text(text), _)) => Ok(Some(text.clone())),
             Some((blob, _)) => load_text(blob, load),
-            None => self.generate(load),
+            None => self.generate(load)?.map(|text| self.as_uploaded(text, load)).transpose(),
         }
     }
 
@@ -112,19 +119,52 @@ impl Resource {
         self.generate(&|blob| Ok(blob.link.to_string().into_bytes())).ok()?
     }
 
-    /// The value of `original` for these documents. `content` is `text`, or an attachment with it.
-    pub fn original_field(&self, text: &str, content: Value) -> Value {
-        let etag = digest(text);
+    /// The value of `davLayout` for these documents, if they were read from `uploaded`. `store`
+    /// turns the encoded delta into a value.
+    pub fn layout_field(
+        &self,
+        uploaded: &str,
+        load: Load<'_>,
+        store: impl FnOnce(Vec<u8>) -> Result<Value>,
+    ) -> Result<Value> {
+        let delta = Delta::between(&self.generate(load)?.unwrap_or_default(), uploaded);
         let entries = [
-            ("v", Value::Int(ORIGINAL_VERSION)),
-            ("content", content),
-            ("hash", Value::Text(self.hash(&etag))),
-            ("etag", Value::Text(etag)),
+            ("v", Value::Int(LAYOUT_VERSION)),
+            ("source", Value::Text(digest(self.outline().unwrap_or_default()))),
+            ("delta", store(rhizome_block::encode(&delta).expect("texts and numbers encode"))?),
+            ("etag", Value::Text(digest(uploaded))),
+            ("bytes", Value::Int(uploaded.len().try_into().unwrap_or(i64::MAX))),
         ];
-        Value::Map(entries.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())
+        Ok(Value::Map(entries.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()))
     }
 
-    /// The content and ETag of the last PUT, unless a field has changed since.
+    /// The delta and the version of the last PUT, if `source` shows no change since.
+    fn layout(&self, source: impl FnOnce() -> Option<String>) -> Option<(&Value, Version)> {
+        let Value::Map(layout) = self.documents.first()?.fields.get(LAYOUT)? else { return None };
+        let (etag, Value::Int(bytes)) = (text(layout, "etag")?, layout.get("bytes")?) else {
+            return None;
+        };
+        let is_current = layout.get("v") == Some(&Value::Int(LAYOUT_VERSION))
+            && etag.bytes().all(|it| it.is_ascii_hexdigit())
+            && text(layout, "source")? == source()?;
+        let version = Version { etag: etag.to_owned(), bytes: u64::try_from(*bytes).ok() };
+        is_current.then_some((layout.get("delta")?, version))
+    }
+
+    fn as_uploaded(&self, generated: String, load: Load<'_>) -> Result<String> {
+        let Some((delta, version)) = self.layout(|| self.outline().map(digest)) else {
+            return Ok(generated);
+        };
+        let encoded = match (delta, BlobRef::from_value(delta)) {
+            (Value::Bytes(bytes), _) => bytes.clone(),
+            (_, Ok(blob)) => load(&blob)?,
+            _ => return Ok(generated),
+        };
+        let delta = rhizome_block::decode::<Delta>(&encoded).ok();
+        Ok(delta.and_then(|it| it.apply(&generated, &version.etag)).unwrap_or(generated))
+    }
+
+    /// The content and ETag of a PUT to an earlier release, unless a field has changed since.
     fn original(&self) -> Option<(&Value, &str)> {
         let Value::Map(original) = self.documents.first()?.fields.get(ORIGINAL)? else {
             return None;

@@ -16,7 +16,7 @@ use crate::Session;
 use cache::Cache;
 use rhizome_api::ApiError;
 use rhizome_doc::{Batch, Mutation};
-use rhizome_handlers::write::{Wait, write_own};
+use rhizome_handlers::write::{Wait, mergeable, write_own};
 use rhizome_handlers::{EditGuard, Platform};
 use rhizome_identity::Role;
 use rhizome_node::Identity;
@@ -132,6 +132,7 @@ impl Locked<'_> {
     pub fn write(&mut self, mutations: Vec<Mutation>) -> Result<()> {
         if !mutations.is_empty() {
             let (Store { replica, runtime, .. }, batch) = (self.store, Batch::new(mutations));
+            let batch = mergeable(replica.handle.index(), batch)?;
             runtime.block_on(write_own(&**replica, DEFAULT_APP, &batch, Wait::of(None, None)))?;
         }
         // The log must have this state even if it is undone before the next request.

@@ -63,18 +63,44 @@ fn matches(kind: &str, lines: &str, test: &str) -> bool {
 
 #[test]
 fn a_stored_card_is_served_verbatim_until_a_field_changes() {
-    let first = || fields_to_json(&put(&[], CARD)[0].fields).into_bytes();
-    let json = String::from_utf8(rhizome_fixture::read("contact-v1.json", first)).unwrap();
-    let mut stored = document("contacts/a", &json);
     let served = |it: &Document| {
         let resource = Resource::new(Kind::Contacts, it.uid(), vec![it.clone()]);
         let text = resource.content(&|_| panic!("no attachment")).unwrap().unwrap();
         assert_eq!(resource.version().unwrap().etag, super::digest(&text));
         text
     };
-    assert_eq!(served(&stored), CARD);
-    Arc::make_mut(&mut stored.fields).insert("note".into(), Value::Text("new".into()));
-    assert!(["NOTE:new", "X-PET:cat"].iter().all(|line| served(&stored).contains(line)));
+    let card = CARD.replace("NOTE:old", "NOTE:o\n\tld");
+    let first = || fields_to_json(&put(&[], &card)[0].fields).into_bytes();
+    for (fixture, uploaded) in [("contact-v1.json", CARD), ("contact-v2.json", &card)] {
+        let json = String::from_utf8(rhizome_fixture::read(fixture, first)).unwrap();
+        let mut stored = document("contacts/a", &json);
+        assert_eq!(served(&stored), uploaded);
+        Arc::make_mut(&mut stored.fields).insert("note".into(), Value::Text("new".into()));
+        assert!(["NOTE:new", "X-PET:cat"].iter().all(|line| served(&stored).contains(line)));
+    }
+}
+
+#[test]
+fn a_layout_restores_any_spelling_and_repeats_no_value() {
+    for (from, to) in [
+        ("\r\n", "\n"),
+        ("END:VCARD\r\n", "end:vcard"),
+        ("NOTE:old\r\n", "note:o\r\n l\r\n\td \r\n\r\nodd\r\n"),
+        ("VERSION:3.0\r\nuid:0123456789abcdef", "UID:0123456789abcdef\r\nVERSION:3.0"),
+        ("TEL;type=CELL", "TEL;CELL"),
+        ("FN:", "FN;CHARSET=UTF-8:"),
+    ] {
+        let card = CARD.replace(from, to);
+        for old in [Vec::new(), put(&[], CARD)] {
+            let stored = put(&old, &card);
+            let Value::Map(layout) = &stored[0].fields["davLayout"] else { panic!("{stored:?}") };
+            let Value::Bytes(delta) = &layout["delta"] else { panic!("{layout:?}") };
+            let delta = String::from_utf8_lossy(delta);
+            assert!(!["Zoë", "old", "cat", "0123"].iter().any(|it| delta.contains(it)), "{delta}");
+            let resource = Resource::new(Kind::Contacts, "0123456789abcdef", stored.clone());
+            assert_eq!(resource.content(&|_| panic!("no attachment")).unwrap().unwrap(), card);
+        }
+    }
 }
 
 #[test]
@@ -83,9 +109,10 @@ fn a_put_writes_only_changed_fields_and_keeps_those_of_apps() {
     assert_eq!(mutations(&old, &put(&old, CARD)).unwrap(), []);
     Arc::make_mut(&mut old[0].fields).insert("starred".into(), Value::Bool(true));
     for (from, to, expected) in [
-        ("CELL:1", "CELL:2", ["original", "phones"]),
-        ("NOTE:old\r\n", "", ["note", "original"]),
-        ("cat", "dog", ["original", "vcard"]),
+        ("CELL:1", "CELL:2", &["davLayout", "phones", "vcard"][..]),
+        ("NOTE:old", "NOTE:old and new", &["davLayout", "note"]),
+        ("cat", "dog", &["davLayout", "vcard"]),
+        ("TEL;type=CELL", "tel;TYPE=cell", &["davLayout"]),
     ] {
         let written = mutations(&old, &put(&old, &CARD.replace(from, to))).unwrap();
         let Op::Update(ops) = &written[0].op else { panic!("{written:?}") };
