@@ -99,7 +99,7 @@ async fn imports_and_clients_share_documents_and_tokens_survive_a_restart() {
         (first.texts("href").remove(0), documents(&pod, "contacts")[0]["path"].take());
     assert_eq!(first.texts("getetag"), [dav.get(&card).has("PHOTO").etag]);
     dav.put(&card, CARD).is(204);
-    assert!(documents(&pod, "contacts")[0]["fields"]["attachments"].is_null());
+    assert_eq!(documents(&pod, "contacts")[0]["fields"]["attachments"], serde_json::json!([]));
     dav.delete(&card).is(204);
     dav.put(ZOE, CARD).is(201);
     assert_eq!(documents(&pod, "contacts")[0]["path"], path);
