@@ -71,6 +71,7 @@ test('a family uses its calendars and contacts', { skip }, async (t) => {
   await t.test('a deleted calendar takes its events to Trash', () => remove(world));
   await t.test('a reminder appears when it is due', () => remind(world));
   await t.test('clear matches merge at once, also in a space', () => mergeAll(world));
+  await t.test('reminders are the alarms of DAV programs', () => alarms(world));
   const long = { skip: LONG ? skipHttps : 'set RHIZOME_LONG=1' };
   await t.test('the phone app does the same', long, (t) => onPhone(t, world));
 });
@@ -271,6 +272,28 @@ async function mergeAll({ pod, tab }) {
   const [al, bo, band] = [await shared('Al'), await shared('Bo'), await shared('Band')];
   assert.deepEqual(al.note.split('\n').sort(), ['Al1', 'Al2']);
   assert.deepEqual(new Set(band.members), new Set(['Al1', 'Bo2', al.uid, bo.uid]));
+}
+
+async function alarms({ pod, tab, dav }) {
+  const alarm = ['BEGIN:VALARM', 'ACTION:AUDIO', 'TRIGGER:-PT45M', 'END:VALARM'];
+  const path = 'calendars/default/gym.ics';
+  await dav(path, calendar('VEVENT', 'gym', ['SUMMARY:Gym', 'DTSTART:20270301T090000Z', ...alarm]));
+  const edit = async (...buttons) => {
+    await visit(tab, 'calendar?day=2027-03-01');
+    await tab.page.reload();
+    await chip(tab, 'Gym').click();
+    await (await tab.dialog('Gym').openDialog('Edit', 'Edit event')).click(...buttons, 'Save');
+    await closed(tab);
+    return (await dav(path)).match(/^(ACTION|TRIGGER).*/gm);
+  };
+  assert.deepEqual(await edit('Add reminder'), [...alarm.slice(1, 3), 'ACTION:DISPLAY', 'TRIGGER:-PT15M']);
+  assert.equal(await edit('Remove Reminder 2', 'Remove Reminder'), null);
+  const form = await tab.openDialog('New event');
+  await form.fill({ Title: 'Run' });
+  await form.click('Add reminder', 'Save');
+  await closed(tab);
+  const { uid } = (await findRecord(pod, 'events', 'Run')).fields;
+  assert.match(await dav(`calendars/default/${digest(uid)}.ics`), /^TRIGGER:-PT15M/m);
 }
 
 async function onPhone(t, { pod }) {
