@@ -191,6 +191,11 @@ impl Context {
         self.warn(&format!("{what}; restart {how}"));
     }
 
+    /// The same without messages or progress, for work in the background.
+    pub(crate) fn silent(&self) -> Self {
+        Self { quiet: true, animate: false, ask: false, ..self.clone() }
+    }
+
     /// A client of the pod if one runs; none is started.
     pub(crate) async fn running_client(&self) -> Result<Option<Client>, ApiError> {
         match self.patiently(daemon::reach(&self.dir, false)).await? {

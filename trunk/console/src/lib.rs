@@ -5,8 +5,10 @@
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns a listener and temporary files")]
 
 mod assets;
+mod backups;
 mod changes;
 mod diff;
+mod folders;
 mod guard;
 mod methods;
 mod picker;
@@ -21,6 +23,8 @@ mod transfers;
 mod tunnel;
 mod vault;
 
+pub use backups::{BackupJob, BackupJobs, BackupKey, LocatePin};
+
 use axum::Router;
 use axum::middleware::from_fn_with_state;
 use rhizome_api::console::{OpenAnswer, OpenRequest};
@@ -32,8 +36,8 @@ use rhizome_node::{Caller, Features, Node};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use tokio::net::TcpListener;
 use tokio::sync::OnceCell;
 
@@ -44,6 +48,7 @@ struct Console {
     sessions: session::Sessions,
     picker: picker::Picker,
     offers_export: AtomicBool,
+    backups: OnceLock<backups::BackupQueue>,
 }
 
 /// The state of the request handlers. It is dropped with the listener.
@@ -92,6 +97,14 @@ pub fn start(node: &Node) {
 /// Lets the console offer exports. The node must have `rhizome_export` registered.
 pub fn enable_export(node: &Node) {
     node.state::<Console>().offers_export.store(true, Ordering::Relaxed);
+}
+
+/// Lets the console browse pinned backups, and returns its requests. Only the first call for a node
+/// gets any.
+pub fn enable_backups(node: &Node, locate: LocatePin) -> BackupJobs {
+    let (queue, jobs) = backups::BackupQueue::new(locate);
+    node.state::<Console>().backups.get_or_init(|| queue);
+    jobs
 }
 
 async fn open(caller: &Caller, request: OpenRequest) -> Result<OpenAnswer, ApiError> {

@@ -1,7 +1,7 @@
 //! The methods that the owner token may call: those whose policy allows it, and the console's own.
 
 use crate::picker::Purpose;
-use crate::{Site, changes, diff, pins, session, vault};
+use crate::{BackupJob, Site, changes, diff, folders, pins, session, vault};
 use axum::body::Bytes;
 use axum::http::{HeaderMap, HeaderValue};
 use futures_util::stream::{self, BoxStream, StreamExt};
@@ -9,7 +9,8 @@ use qrcode::QrCode;
 use qrcode::render::svg;
 use rhizome_api::policy::{self, Console};
 use rhizome_api::{
-    ApiError, Envelope, FolderAdd, Method, PinExport, PinHistory, Problem, SitePublish, schema_name,
+    ApiError, Envelope, FolderAdd, FolderExpire, Method, PinAdd, PinExport, PinHistory, Problem,
+    SitePublish, schema_name,
 };
 use rhizome_home::client::IDENTITY_HEADER;
 use rhizome_home::clock;
@@ -37,6 +38,11 @@ const FOLDER_NOTES: &str = "console.folder.notes";
 const SITE_PUBLISH: &str = "console.site.publish";
 const PIN_HISTORY: &str = "console.pin.history";
 const PIN_EXPORT: &str = "console.pin.export";
+const PIN_BUCKET: &str = "console.pin.bucket";
+const FOLDER_MODE: &str = "console.folder.mode";
+const FOLDER_EXPIRE: &str = "console.folder.expire";
+const BACKUP_READ: &str = "console.backup.read";
+const BACKUP_CLOSE: &str = "console.backup.close";
 
 /// A call that arrives in a subscription or through the tunnel.
 #[derive(Deserialize)]
@@ -79,8 +85,11 @@ pub(crate) fn lines(reply: Reply) -> BoxStream<'static, Bytes> {
 pub(crate) fn names(site: &Site) -> Vec<&'static str> {
     let mut names: Vec<_> = policy::for_console().map(|(name, _)| name).collect();
     names.extend([DIFF, QR, STORAGE, WATCH, PING, LINK, FOLDER_PICK, FOLDER_ADD, SITE_PUBLISH]);
-    names.extend([PIN_HISTORY, PIN_EXPORT]);
+    names.extend([PIN_HISTORY, PIN_EXPORT, PIN_BUCKET, FOLDER_MODE, FOLDER_EXPIRE]);
     names.extend([FOLDER_IS_VAULT, FOLDER_NOTES]);
+    if site.console().backups.get().is_some() {
+        names.extend([BACKUP_READ, BACKUP_CLOSE]);
+    }
     names.extend(site.exporter().map(|_| EXPORT));
     names
 }
@@ -100,6 +109,7 @@ pub(crate) async fn call(
     if name == rhizome_api::RecoveryRestore::NAME && !request["folders_to"].is_null() {
         site.console().picker.check(Purpose::Sync, text(&request, "folders_to")?)?;
     }
+    let backups = site.console().backups.get();
     match (access, name) {
         (Console::File(pointer), _) => call_with_file(site, caller, name, pointer, request).await,
         (_, PIN_HISTORY) => {
@@ -119,6 +129,18 @@ pub(crate) async fn call(
             Ok(success(name, json!({ "is_vault": is_vault })))
         }
         (_, FOLDER_NOTES) => vault::show_in_notes(caller, text(&request, "dir")?).await,
+        (_, PIN_BUCKET) => {
+            let body = pins::add_bucket(&request)?.to_string();
+            Ok(answer(caller, PinAdd::NAME, body.into()).await)
+        }
+        (_, FOLDER_MODE) => folders::set_mode(caller, &request).await,
+        (_, FOLDER_EXPIRE) => Ok(answer(caller, FolderExpire::NAME, body).await),
+        (_, BACKUP_READ) if let Some(backups) = backups => {
+            Ok(success(name, backups.read(&caller, &site.console().picker, request).await?))
+        }
+        (_, BACKUP_CLOSE) if let Some(backups) = backups => {
+            backups.send(BackupJob::Close).await.map(|()| success(name, json!({})))
+        }
         _ => call_own(site, caller, name, request).await,
     }
 }

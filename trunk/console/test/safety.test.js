@@ -136,6 +136,8 @@ test('a page reaches no file outside its transfers, and none outlives a crash', 
   for (const method of ['is_vault', 'notes']) assert.equal(await status(`/v1/console.folder.${method}`, { dir: outside }), 403);
   assert.equal(await status('/v1/recovery.restore', { words: '', folders_to: outside }), 403);
   assert.equal(await status('/v1/pin.add', { name: 'disk', location: { address: outside } }), 403);
+  assert.equal(await status('/v1/console.pin.bucket', { name: 'disk', bucket: { address: outside } }), 400);
+  assert.equal(await status('/v1/console.backup.read', { name: 'disk', root: '', words: '', to: outside }), 403);
   assert.equal(await status(`/transfers/${id}/..%2Fescaped`, {}, 'PUT'), 400);
 
   assert.equal(await status(`/transfers/${id}/page.html`, {}, 'PUT'), 200);

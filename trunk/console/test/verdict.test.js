@@ -37,3 +37,10 @@ test('a phone is up to date without the files, and a laptop is not', () => {
   assert.deepEqual(copyState({ ...device, kind: 'laptop' }), ['151 files behind', 'warn']);
   assert.deepEqual(copyState({ kind: 'browser', behind: 2 }), ['2 changes behind', 'warn']);
 });
+
+test('a phone that syncs through the cloud peer shows when it last did', () => {
+  const phone = (heard) => copyState({ kind: 'browser', heard_of: heard });
+  assert.deepEqual(phone({ connected: true, at_ms: 1 }), ['Last synced just now', 'good']);
+  assert.deepEqual(phone({ connected: false, at_ms: Date.now() - 9e6 }), ['Last synced 2 hours ago', 'plain']);
+  assert.deepEqual(phone(undefined), ['Not synced yet', 'plain']);
+});

@@ -12,6 +12,9 @@ mod server;
 mod spaces;
 
 pub use pod::Pod;
+#[cfg(feature = "console")]
+#[doc(hidden)]
+pub use rhizome_console::{BackupJob, BackupJobs, BackupKey};
 pub use rhizome_home::blocking::block_in_place;
 pub use rhizome_home::client::{Client, Events, Next, Opener, ReachError};
 pub use rhizome_home::clock::now_ms;

@@ -109,6 +109,15 @@ impl Pod {
         rhizome_console::enable_export(&self.node);
     }
 
+    /// Lets the console browse pinned backups. The caller must serve the returned requests. This is
+    /// for the `rhizome` command, and not part of the stable interface.
+    #[cfg(all(feature = "console", feature = "pins"))]
+    #[doc(hidden)]
+    #[must_use]
+    pub fn offer_console_backups(&self) -> crate::BackupJobs {
+        rhizome_console::enable_backups(&self.node, rhizome_pinning::location)
+    }
+
     /// Like [`Pod::offer_console_export`]. The path is ignored.
     #[cfg(feature = "console")]
     pub fn enable_console_export(&self, _program: std::path::PathBuf) {

@@ -28,6 +28,7 @@ mod source;
 mod targets;
 mod upload;
 
+pub use methods::location;
 pub use reader::PinReader;
 
 use rhizome_node::{Features, PodOptions};

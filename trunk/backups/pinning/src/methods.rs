@@ -98,6 +98,15 @@ pub async fn list(caller: &Caller) -> Result<PinListAnswer, ApiError> {
     Ok(PinListAnswer { pins: statuses(caller.node(), &*caller.person()?)? })
 }
 
+/// The target of one of the caller's pins, with its credentials. No API response may contain it.
+///
+/// # Errors
+///
+/// Fails if the pin is unknown.
+pub fn location(caller: &Caller, name: &str) -> Result<PinLocation, ApiError> {
+    Ok(schedule::entry(caller.node(), &*caller.person()?, name)?.location)
+}
+
 /// Runs pins now, with a sampled audit. A failed run is reported in the response.
 ///
 /// # Errors

@@ -1,5 +1,6 @@
 //! `rhizome pin`: incremental encrypted backups in a folder, an S3 bucket or IPFS.
 
+pub(crate) mod browser;
 mod files;
 mod opened;
 mod scratch;

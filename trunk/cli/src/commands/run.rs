@@ -2,6 +2,7 @@
 
 mod system;
 
+use super::pin::browser::BackupBrowser;
 use crate::config::{PodConfig, Size};
 use crate::context::Context;
 use crate::daemon::is_started_by_hand;
@@ -108,15 +109,21 @@ pub(super) async fn perform(args: RunArgs, context: &Context) -> Result<Exit, Ap
     }
     let (has_started, starting) = oneshot::channel();
     tokio::spawn(end_when_asked(starting));
+    let mut browser = None;
     let started = |pod: &Pod| {
         greet(pod, is_host, context);
         pod.offer_console_export();
+        browser = Some(BackupBrowser::start(pod, context));
         // Whoever waits for it ends with the process.
         let _ = has_started.send(pod.clone());
         tokio::spawn(pod_log::keep_short(pod_log::path(pod.dir())));
     };
     let running = rhizome_pod::run_extended(options, settings, rhizome_dav::EXTENSION, started);
-    std::mem::forget(running.await?);
+    let ended = running.await.map(std::mem::forget);
+    if let Some(browser) = browser {
+        browser.stop().await;
+    }
+    ended?;
     Ok(Exit::Ok)
 }
 

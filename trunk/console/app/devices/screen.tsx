@@ -8,6 +8,7 @@ import { useLoad } from '../hooks/load.ts';
 import { useAbortable, usePod, useStatus } from '../hooks/pod.ts';
 import { copyState, presenceAndPath } from '../model/devices.js';
 import { size } from '../model/format.js';
+import { isFull } from '../storage/usage.ts';
 import type { Api, Device } from '../types.js';
 import { replaceDevice } from './replace.tsx';
 
@@ -62,7 +63,7 @@ function describe({ device, addresses, holds_bytes: used, quota_bytes: quota, la
 function DeviceRow({ device, detail }: { device: Device; detail: string }) {
   const context = usePod();
   const { name, this: isThis } = device;
-  const [state, tone] = copyState(device);
+  const [state, tone] = copyState(device, isFull(useStatus(), device));
   const replace = () => replaceDevice(context, device, { linkNew: () => linkDevice(context, device) });
   return (
     <Row icon={device.kind} title={name} detail={detail}>

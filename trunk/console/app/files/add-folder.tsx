@@ -1,5 +1,6 @@
 // Creates folders, and syncs them with a directory of this computer.
 
+import { useState } from 'preact/hooks';
 import { Loaded, Notice } from '../components/blocks.tsx';
 import { Form } from '../components/controls.tsx';
 import { openDialog } from '../components/dialog.tsx';
@@ -10,8 +11,10 @@ import { capitalize, count, size } from '../model/format.js';
 import { everyoneIn } from '../share/people.ts';
 import type { Context, Methods } from '../types.js';
 import { askName } from './actions.tsx';
+import { DirectionField, MODES, type Mode } from './direction.tsx';
 import { type Folder, folderLink } from './folder.ts';
 import { NotesChoice, useNotesChoice } from './notes-setting.tsx';
+import { type Selection, SelectionField, pathsOf } from './selection.tsx';
 
 export function newFolder(context: Context) {
   askName(context, { title: 'New folder', submit: 'Create' }, async (name) =>
@@ -37,13 +40,18 @@ function Confirm({ dir, folder, close }: Props) {
   const { backend, monitor } = usePod();
   const choice = useNotesChoice(dir, folder);
   const { notes } = choice;
-  const request = { dir, notes, name: folder?.name, space: folder?.space };
+  const [chosenMode, setMode] = useState<Mode>();
+  const [selection, setSelection] = useState<Selection>();
+  const mode = notes ? undefined : chosenMode;
+  const request = { dir, notes, mode, only: selection, name: folder?.name, space: folder?.space };
   const plan = useLoad(
     (signal) => backend.call('console.folder.add', { ...request, dry_run: true }, { signal }),
-    [notes],
+    [notes, mode, selection],
   );
   const add = async () => {
-    const { id } = (await backend.call('console.folder.add', request)).folder;
+    const { id } = (
+      await backend.call('console.folder.add', { ...request, only: pathsOf(selection) })
+    ).folder;
     await monitor.refresh();
     location.assign(folderLink({ id, space: folder?.space }));
     close();
@@ -55,6 +63,10 @@ function Confirm({ dir, folder, close }: Props) {
     <>
       <strong>{dir}</strong>
       {!folder && <NotesChoice {...choice} />}
+      {!notes && (
+        <DirectionField mode={mode ?? plan.value?.folder.mode ?? 'two-way'} set={setMode} />
+      )}
+      {folder && <SelectionField folder={folder} selection={selection} set={setSelection} />}
       {space && <Notice tone="warn">Its files become visible to {everyoneIn(space)}.</Notice>}
       <Loaded state={{ ...plan, loading: plan.loading || choice.loading }}>
         {(planned) => (
@@ -89,6 +101,7 @@ function effects({ joined, folder, preview: plan }: Answer) {
     plan?.stale && `Updates ${files(plan.stale)} on this disk`,
     plan?.conflicts && `Keeps both versions of ${files(plan.conflicts)}`,
     plan?.deleted && `Asks you about ${files(plan.deleted)} deleted elsewhere`,
-    'Syncs later changes and deletions in both directions',
+    plan?.unsynced && `Leaves ${files(plan.unsynced)} different from the folder`,
+    MODES[folder.mode ?? 'two-way'].effect,
   ].filter((text) => typeof text === 'string');
 }

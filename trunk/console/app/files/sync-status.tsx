@@ -3,13 +3,16 @@
 import { useEffect } from 'preact/hooks';
 import { ErrorNotice, Notice } from '../components/blocks.tsx';
 import { Button } from '../components/controls.tsx';
+import { openDialog } from '../components/dialog.tsx';
 import { useLive } from '../hooks/load.ts';
 import { usePod } from '../hooks/pod.ts';
 import { capitalize, count } from '../model/format.js';
 import { confirmAction } from '../share/confirm.tsx';
 import type { Methods } from '../types.js';
 import { syncFolder } from './add-folder.tsx';
+import { DirectionForm } from './direction.tsx';
 import type { Folder } from './folder.ts';
+import { SelectionForm } from './selection.tsx';
 
 type Status = Methods['folder.pause']['answer'];
 type Verb = 'pause' | 'resume' | 'remove' | 'confirm' | 'restore';
@@ -44,7 +47,8 @@ export function syncText(status?: Status) {
   if (status.held || status.skipped.some(({ failed }) => failed)) return 'Needs your attention';
   if (status.state === 'paused') return `Paused · ${status.dir}`;
   const note = MODE_NOTES[status.mode ?? 'two-way'];
-  return `${status.state === 'idle' ? 'Synced' : 'Syncing'} with ${status.dir}${note}`;
+  const part = status.only.length > 0 ? ` · ${count(status.only.length, 'selected path')}` : '';
+  return `${status.state === 'idle' ? 'Synced' : 'Syncing'} with ${status.dir}${note}${part}`;
 }
 
 export function SyncStatus({ folder }: { folder: Folder }) {
@@ -67,14 +71,28 @@ export function SyncStatus({ folder }: { folder: Folder }) {
   const body = <p>The files stay in {dir} and in Rhizome, but no longer follow each other.</p>;
   const stop = () => confirmAction(context, { title, submit, body }, () => act('remove'));
   const isPaused = status.state === 'paused';
+  const select = () =>
+    openDialog(context, 'Choose what to sync', (close) => (
+      <SelectionForm {...{ folder, dir, close }} only={status.only} />
+    ));
+  const direct = () =>
+    openDialog(context, 'Change direction', (close) => (
+      <DirectionForm {...{ dir, close }} current={status.mode ?? 'two-way'} />
+    ));
   return (
     <>
-      <details class="file-sync">
+      <details
+        class="file-sync"
+        open={isPaused || skipped.some(({ failed }) => failed) || undefined}
+      >
         <summary class="muted">{syncText(status)}</summary>
         <div class="actions">
           <Button onClick={() => act(isPaused ? 'resume' : 'pause')}>
             {isPaused ? 'Resume' : 'Pause'}
           </Button>
+          <Button onClick={select}>Choose what to sync</Button>
+          {!folder.notes && <Button onClick={direct}>Change direction</Button>}
+          {reason && <Button onClick={() => syncFolder(context, folder)}>Find the folder</Button>}
           <Button onClick={stop}>{submit}</Button>
         </div>
         {skipped.map((it) => (

@@ -2,6 +2,7 @@
 
 /** @import { Api } from '../types.js' */
 /** @import { Tone } from '../model/safety.js' */
+import { adviceFor } from '../home/advice.ts';
 import { capitalize } from '../model/format.js';
 import { notice } from '../ui/blocks.js';
 import { h } from '../ui/dom.js';
@@ -28,8 +29,9 @@ export const holdingNotices = (holdings = []) =>
     return notice(
       isFolder && tone === 'good' ? 'warn' : tone,
       `${capitalize(kind)} ${name} ${outcome}.`,
-      hint && h('div', h('small', `Try: ${hint}`)),
-      detail && h('details', { open: isFolder }, h('summary', 'Details'), h('small', capitalize(detail))),
+      hint && h('div', h('small', adviceFor(hint).text)),
+      (detail || hint) &&
+        h('details', { open: isFolder }, h('summary', 'Details'), h('small', capitalize(detail ?? ''), hint && ` · Try: ${hint}`)),
     );
   });
 

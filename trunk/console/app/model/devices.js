@@ -28,14 +28,19 @@ export function presenceAndPath(device) {
   return device.path === 'websocket' ? 'Online over WebSocket' : presence(device);
 }
 
-/** @type {(device: Device) => [label: string, tone: Tone]} */
-export function copyState(device) {
+/** @type {(device: Device, isFull?: boolean) => [label: string, tone: Tone]} */
+export function copyState(device, isFull = false) {
+  if (isFull) return ['Full', 'bad'];
   // A browser downloads files only when they are opened.
   const isSynced = device.holds_all || (device.kind === 'browser' && device.behind === 0);
   if (isSynced) return ['Up to date', 'good'];
   if (device.away) return ['Away', 'plain'];
   if (device.behind) return [`${count(device.behind, 'change')} behind`, 'warn'];
-  if (device.kind === 'browser') return ['Not confirmed', 'plain'];
+  // A phone syncs with a cloud peer, so this device learns only when the two were last connected.
+  if (device.kind === 'browser') {
+    if (device.connected || device.heard_of?.connected) return ['Last synced just now', 'good'];
+    return [lastSeenMs(device) ? `Last synced ${ago(lastSeenMs(device))}` : 'Not synced yet', 'plain'];
+  }
   if (device.attachments_behind) return [`${count(device.attachments_behind, 'file')} behind`, 'warn'];
   return ['Not confirmed', 'plain'];
 }

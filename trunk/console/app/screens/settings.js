@@ -1,7 +1,7 @@
 // Identities, maintenance and details of the pod.
 
 /** @import { Api, Context } from '../types.js' */
-import { checkHealth, repair } from '../flows/health.js';
+import { checkHealth, repair } from '../home/health.tsx';
 import { retentionCard } from '../settings/retention.tsx';
 import { appearanceCard } from '../shell/theme.ts';
 import { badge, card, facts, page, row } from '../ui/blocks.js';

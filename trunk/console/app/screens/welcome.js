@@ -2,7 +2,7 @@
 
 /** @import { Context } from '../types.js' */
 import { createIdentity, joinIdentity } from '../flows/identity.js';
-import { recover } from '../flows/recover.js';
+import { recover } from '../backup/recover.tsx';
 import { splash } from '../ui/blocks.js';
 import { h } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';

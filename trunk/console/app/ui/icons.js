@@ -24,6 +24,7 @@ export const PATHS = {
   import: 'M12 15V4M8 8l4-4 4 4M4 15v5h16v-5',
   download: 'M12 4v11m-4-4 4 4 4-4M4 15v5h16v-5',
   backup: 'M12 3 4.5 6v6c0 4.5 3.5 7.5 7.5 9 4-1.5 7.5-4.5 7.5-9V6zM9 12l2 2 4-4',
+  storage: 'M12 3a9 9 0 1 0 9 9h-9zM15.5 3.7a9 9 0 0 1 4.8 4.8h-4.8z',
   settings: 'M4 7h8m5 0h3M4 17h3m5 0h8M14.5 4.5a2.5 2.5 0 1 0 .01 0zM9.5 14.5a2.5 2.5 0 1 0 .01 0z',
   more: 'M4 7h16M4 12h16M4 17h16',
   laptop: 'M5 5.5h14v10H5zM2.5 19h19',

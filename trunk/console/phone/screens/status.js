@@ -2,8 +2,8 @@
 
 /** @import { Context, Device, Status } from '../../app/types.js' */
 import { quarantineRow } from '../../app/data/quarantine.js';
-import { conflictsRow } from '../../app/home/attention.js';
-import { verdict } from '../../app/screens/status.js';
+import { conflictsRow } from '../../app/conflicts/row.ts';
+import { verdict } from '../../app/status/verdict.tsx';
 import { card, row } from '../../app/ui/blocks.js';
 import { button, linkButton } from '../../app/ui/controls.js';
 import { h } from '../../app/ui/dom.js';
@@ -23,8 +23,8 @@ export const attention = (context) => withStatus(context, attentionCard);
 export const statusScreen = (context) =>
   h(
     'div.page.stack',
+    verdict(context),
     withStatus(context, (status) => [
-      verdict(status, Boolean(context.monitor.error)),
       attentionCard(status),
       !syncOf(status).removed &&
         card('Where your data is', status.devices.toSorted((a, b) => rank(a) - rank(b)).map(deviceRow)),

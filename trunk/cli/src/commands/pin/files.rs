@@ -16,7 +16,7 @@ use rhizome_export::folders::{Copied, Copier, Source};
 use rhizome_home::client::absolute;
 use serde::Serialize;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// What `--json` calls the results.
 pub(super) const LS: &str = "pin.ls";
@@ -59,6 +59,14 @@ pub(crate) struct Listed {
     pub(crate) mtime_ms: Option<u64>,
 }
 
+/// What was read from a backup, and why it may lack files.
+#[derive(Serialize)]
+pub(super) struct Outcome<T> {
+    value: T,
+    warnings: Vec<String>,
+    is_complete: bool,
+}
+
 #[derive(Serialize)]
 struct Listing {
     backup: PinnedBackup,
@@ -96,9 +104,32 @@ pub(super) async fn until_asked_to_end(
 /// Runs `pin ls`.
 pub(super) async fn list(args: LsArgs, context: &Context) -> Result<Exit, ApiError> {
     let opened = OpenBackup::open(args.backup, context).await?;
-    let names = components(args.path.as_deref());
-    let depth = if args.recursive { usize::MAX } else { names.len() + 1 };
-    let selection = select(&opened, &names, context).await?;
+    let Outcome { value: entries, warnings, is_complete } =
+        read_listing(&opened, args.path.as_deref(), args.recursive, context).await?;
+    let listing = Listing { backup: opened.backup().clone(), entries };
+    close(opened, context);
+    let text = render::pin::files(&listing.entries, &context.data);
+    context.show_local(LS, &listing, &warnings, &text);
+    if listing.entries.is_empty() {
+        context.say(if components(args.path.as_deref()).is_empty() {
+            "The backup has no synced folders."
+        } else {
+            "No files."
+        });
+    }
+    Ok(if is_complete { Exit::Ok } else { Exit::Partial })
+}
+
+/// The lines of `pin ls` for `FOLDER/PATH`.
+pub(super) async fn read_listing(
+    opened: &OpenBackup,
+    path: Option<&str>,
+    recursive: bool,
+    context: &Context,
+) -> Result<Outcome<Vec<Listed>>, ApiError> {
+    let names = components(path);
+    let depth = if recursive { usize::MAX } else { names.len() + 1 };
+    let selection = select(opened, &names, context).await?;
     let (warnings, is_complete) = opened.warnings(selection.as_ref().map(|it| it.folder));
     let mut lines = BTreeMap::new();
     if let Some(Selection { folder, sources, .. }) = selection {
@@ -112,19 +143,7 @@ pub(super) async fn list(args: LsArgs, context: &Context) -> Result<Exit, ApiErr
             }
         }
     }
-    let listing =
-        Listing { backup: opened.backup().clone(), entries: lines.into_values().collect() };
-    close(opened, context);
-    let text = render::pin::files(&listing.entries, &context.data);
-    context.show_local(LS, &listing, &warnings, &text);
-    if listing.entries.is_empty() {
-        context.say(if names.is_empty() {
-            "The backup has no synced folders."
-        } else {
-            "No files."
-        });
-    }
-    Ok(if is_complete { Exit::Ok } else { Exit::Partial })
+    Ok(Outcome { value: lines.into_values().collect(), warnings, is_complete })
 }
 
 /// Counts an entry in its own line and those of its directories. Only paths with more than `above`
@@ -154,38 +173,50 @@ fn add(
 /// Runs `pin extract`.
 pub(super) async fn extract(args: ExtractArgs, context: &Context) -> Result<Exit, ApiError> {
     // An unusable directory is reported before the words are asked for.
-    let mut target = Target::within(&args.to)?;
+    let target = Target::within(&args.to)?;
     let leftover = target.left_beside().map(|left| {
         let left = clean_line(&left.display().to_string());
         format!("{left} contains unfinished files; delete it unless another command is running")
     });
     let opened = OpenBackup::open(args.backup, context).await?;
-    let selection = select(&opened, &components(args.path.as_deref()), context).await?;
-    let (mut warnings, is_complete) = opened.warnings(selection.as_ref().map(|it| it.folder));
+    let Outcome { value: copied, mut warnings, is_complete } =
+        copy_out(&opened, args.path.as_deref(), (target, &args.to), context).await?;
     warnings.extend(leftover);
+    let extracted = Extracted { backup: opened.backup().clone(), copied };
+    close(opened, context);
+    let text = render::pin::extracted(&extracted.copied, is_complete, &context.data);
+    context.show_local(EXTRACT, &extracted, &warnings, &text);
+    Ok(if is_complete { Exit::Ok } else { Exit::Partial })
+}
+
+/// Copies `FOLDER/PATH` into a target, which is the directory `to`.
+pub(super) async fn copy_out(
+    opened: &OpenBackup,
+    path: Option<&str>,
+    (mut target, to): (Target, &Path),
+    context: &Context,
+) -> Result<Outcome<Copied>, ApiError> {
+    let selection = select(opened, &components(path), context).await?;
+    let (warnings, is_complete) = opened.warnings(selection.as_ref().map(|it| it.folder));
     let mut copied = if let Some(Selection { folder, path, mut sources }) = selection {
         make_relative(&mut sources, Some(&path));
-        check_free(&args.to, sources.iter().map(|source| source.entry.path.as_str()))?;
+        check_free(to, sources.iter().map(|source| source.entry.path.as_str()))?;
         let mut copier = Copier::new(&mut target, folder.is_shared());
         let copied = copier.write(&opened.contents(folder), &sources, "", context).await?;
         copier.finish()?;
         copied
     } else {
         if opened.folders().is_empty() {
-            return Err(not_found(&opened, "synced folders", context));
+            return Err(not_found(opened, "synced folders", context));
         }
-        check_free(&args.to, opened.folders().iter().map(Folder::name))?;
-        extract_all(&opened, &mut target, context).await?
+        check_free(to, opened.folders().iter().map(Folder::name))?;
+        extract_all(opened, &mut target, context).await?
     };
     copied.renamed = std::mem::take(&mut target.renamed);
-    copied.to = absolute(&args.to)?;
+    copied.to = absolute(to)?;
     target.finish(sync_paths).await?;
-    let extracted = Extracted { backup: opened.backup().clone(), copied };
-    close(opened, context);
-    let is_complete = is_complete && extracted.copied.skipped.is_empty();
-    let text = render::pin::extracted(&extracted.copied, is_complete, &context.data);
-    context.show_local(EXTRACT, &extracted, &warnings, &text);
-    Ok(if is_complete { Exit::Ok } else { Exit::Partial })
+    let is_complete = is_complete && copied.skipped.is_empty();
+    Ok(Outcome { value: copied, warnings, is_complete })
 }
 
 /// Writes each folder into a directory of its name.

@@ -85,16 +85,20 @@ impl OpenBackup {
         let (at_ms, location) = (parse_time(at, context)?, target.location(None).await?);
         let (file, flag) = (words_file.as_deref(), "--words-file FILE");
         let words = prompt::secret(context, file, prompt::KIT_QUESTION, flag).await?;
+        let choice = PinExportRequest { root, at_ms, incomplete, ..Default::default() };
+        Self::open_at(location, words, choice, context).await
+    }
+
+    /// Opens the backup that the `root`, `at_ms` and `incomplete` of `choice` select.
+    pub(super) async fn open_at(
+        location: PinLocation,
+        words: Secret,
+        choice: PinExportRequest,
+        context: &Context,
+    ) -> Result<Self, ApiError> {
         let pod = ScratchPod::start().await?;
-        let to = absolute(&pod.dir().join("backup.car"))?;
-        let request = PinExportRequest {
-            root,
-            at_ms,
-            to,
-            incomplete,
-            skip_pieces: true,
-            ..Default::default()
-        };
+        let (to, incomplete) = (absolute(&pod.dir().join("backup.car"))?, choice.incomplete);
+        let request = PinExportRequest { to, skip_pieces: true, ..choice };
         let (reader, download) =
             download(location, words.clone(), request.clone(), context).await?;
         let client = pod.client();
@@ -130,6 +134,11 @@ impl OpenBackup {
 
     pub(super) const fn backup(&self) -> &PinnedBackup {
         &self.backup
+    }
+
+    /// Whether reading contents has found the target unavailable.
+    pub(super) fn has_outage(&self) -> bool {
+        self.outage.get().is_some()
     }
 
     /// The private folders come first.
