@@ -1,4 +1,4 @@
-//! Changes the mode of a synced directory. The directory comes from the pod's own list, so a page
+//! Changes a setting of a synced directory. The directory comes from the pod's own list, so a page
 //! cannot name another one.
 
 use crate::methods::lines;
@@ -24,15 +24,26 @@ pub(crate) async fn set_mode(caller: Caller, request: &Value) -> Result<Reply, A
     if !folder.is_string() || !mode.is_string() {
         return Err(ApiError::new(Problem::USAGE, "`folder` and `mode` must be strings"));
     }
+    add_again(caller, folder, "mode", mode.clone()).await
+}
+
+/// Adds a folder's directory again, with one changed field of the request.
+pub(crate) async fn add_again(
+    caller: Caller,
+    folder: &Value,
+    field: &str,
+    value: Value,
+) -> Result<Reply, ApiError> {
     let Status { name, dir, space, notes, state, reason, .. } =
         scanned(caller.clone(), folder).await?;
     // Adding an unmounted directory again would adopt its empty mount point.
     if dir.is_none() || state == State::Paused {
         let reason = reason.as_deref().unwrap_or("it is paused");
-        let message = format!("cannot change the direction of the folder {name}: {reason}");
+        let message = format!("cannot change the folder {name}: {reason}");
         return Err(ApiError::new(Problem::PRECONDITION, message));
     }
-    let mut add = json!({ "dir": dir, "name": name, "notes": notes, "mode": mode });
+    let mut add = json!({ "dir": dir, "name": name, "notes": notes });
+    add[field] = value;
     if let Some(space) = space {
         add["space"] = space.into();
     }

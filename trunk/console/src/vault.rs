@@ -1,11 +1,12 @@
 //! Recognizes vaults, and turns a folder that already syncs into one.
 
-use rhizome_api::{ApiError, FolderAdd, FolderList, Method, Problem};
+use crate::folders::add_again;
+use rhizome_api::{ApiError, FolderList, Method, Problem};
 use rhizome_node::Caller;
 use rhizome_service::methods::answer;
 use rhizome_service::reply::Reply;
 use rhizome_service::request::read_json;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::path::Path;
 
 /// The settings that Obsidian, Logseq, Foam and Dendron keep at the top of a vault.
@@ -34,9 +35,5 @@ pub(crate) async fn show_in_notes(caller: Caller, dir: &str) -> Result<Reply, Ap
         let message = format!("cannot show {dir} in Notes: this computer does not sync it");
         ApiError::new(Problem::NOT_PERMITTED, message)
     })?;
-    let mut request = json!({ "dir": dir, "name": folder["name"], "notes": true });
-    if folder["space"].is_string() {
-        request["space"] = folder["space"].clone();
-    }
-    Ok(answer(caller, FolderAdd::NAME, request.to_string().into()).await)
+    add_again(caller, &folder["dir"], "notes", true.into()).await
 }

@@ -162,7 +162,7 @@ async function oneWay({ tab, pod, card, settle }) {
   await direction.audit('direction');
   renameSync(card, `${card}-unplugged`);
   await direction.click('Save');
-  await direction.sees('Cannot change the direction of the folder Card');
+  await direction.sees('Cannot change the folder Card');
   assert.ok(!existsSync(card));
   renameSync(`${card}-unplugged`, card);
   await direction.click('Save');
@@ -219,7 +219,27 @@ test('Home names full cloud storage, and emptying the trash frees it', { skip },
     (await pod.ask('files.history', { folder: 'Videos', path: 'list.txt' })).entries.length,
     2,
   );
+  await changeRetention(tab, pod);
   await tab.go('Home');
   await tab.root.getByText('Your cloud storage is full').waitFor({ state: 'detached' });
   assert.deepEqual(tab.errors, []);
 });
+
+async function changeRetention(tab, pod) {
+  const old = await tab.openDialog('Delete old versions: Videos', 'Delete old versions?');
+  await old.click('Delete permanently', 'Done');
+  const history = await pod.ask('files.history', { folder: 'Videos', path: 'list.txt' });
+  assert.equal(history.entries.length, 1);
+
+  const keep = await tab.openDialog('Kept 30 days: Videos', 'History of Videos');
+  await keep.field('Keep deleted files and old versions for').selectOption('90 days');
+  await keep.audit('keep');
+  await keep.click('Save');
+  await tab.sees('Kept 90 days');
+
+  const cache = await tab.openDialog('Change copies', 'Copies on this computer');
+  await cache.field('Keep').selectOption('Everything');
+  await cache.audit('cache');
+  await cache.click('Save');
+  await tab.sees('This computer keeps all files');
+}

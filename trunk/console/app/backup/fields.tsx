@@ -100,7 +100,7 @@ export function BucketFields({
         'secret',
         'Secret key',
         undefined,
-        'This computer stores it, and never shows it again.',
+        'It stays on this computer, and is never shown again.',
       )}
     </>
   );

@@ -176,7 +176,9 @@ function ThisComputer() {
                 : 'This computer keeps all files and old versions.'
             }
           >
-            <Button onClick={() => change(limit)}>Change</Button>
+            <Button label="Change copies" onClick={() => change(limit)}>
+              Change
+            </Button>
           </Row>
         )}
       </Loaded>
