@@ -1,4 +1,4 @@
-// Restoring an identity, first steps: finding its copy on a cloud peer, in automatic backups or in a file.
+// Restoring an identity, first steps: finding its copy on a cloud peer or in a backup.
 
 import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';

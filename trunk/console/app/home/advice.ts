@@ -24,7 +24,7 @@ export type Step =
 
 const COMMAND = /\brhizome (?!on |here)[a-z-]/;
 
-const UPLOADING = 'Rhizome copies this by itself while your devices are online.';
+const UPLOADING = 'Rhizome copies this by itself to devices that are online and have space.';
 const IF_LOST = 'If a device is permanently lost or stolen, replace or remove it under Devices.';
 
 /** Each row that matches adds its advice and its step, in this order. */

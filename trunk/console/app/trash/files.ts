@@ -127,13 +127,15 @@ export const exists = (backend: Backend, folder: string, path: string, atMs?: nu
 
 async function restoreAll(
   backend: Backend,
-  { id: folder }: Folder,
+  { id: folder, notes }: Folder,
   files: Deleted[],
   directory?: string,
 ) {
   const intact = files.filter(({ isLost }) => !isLost);
-  // One request is faster and includes empty directories, but it would replace newer files.
-  if (directory && intact.length === files.length && !(await exists(backend, folder, directory))) {
+  // One request is faster and includes empty directories, but it would replace newer files, and
+  // undo later edits of a vault's notes.
+  const isWhole = !notes && intact.length === files.length;
+  if (directory && isWhole && !(await exists(backend, folder, directory))) {
     const request = { folder, path: directory, at_ms: files[files.length - 1].ms - 1 };
     await backend.call('files.restore', request).catch((error: unknown) => {
       // The files are younger than their deletion if a device's clock was wrong.
