@@ -79,6 +79,8 @@ test('a lost cloud peer is replaced, and a device without an admin is promoted',
   await consent.audit('replace-peer');
   await consent.click('Replace');
   await consent.sees('Replaced cloud.');
+  const { peers } = await pod.ask('peer.list');
+  await consent.sees(`Write the new address on your recovery kit: ${peers[0].addresses[0]}`);
   await consent.click('Done');
   await pod.run('data', 'set', 'notes/after', 'n=1', '--wait', 'confirmed');
 

@@ -101,6 +101,7 @@ function Result({ result, close }: { result: Plan; close: () => void }) {
   return (
     <div class="stack">
       <Notice tone="good">{`Replaced ${device.name}.`}</Notice>
+      {!device.trusted && <KitAddress />}
       {!committed && <Notice tone="warn">Waiting for your other devices to confirm it.</Notice>}
       <Notices tone="bad" old={device} texts={unfinished} />
       <Notices tone="warn" old={device} texts={cautions} />
@@ -111,6 +112,14 @@ function Result({ result, close }: { result: Plan; close: () => void }) {
       </div>
     </div>
   );
+}
+
+/** A recovery from a cloud peer needs its address, and the kit still has the old one. */
+function KitAddress() {
+  const { backend } = usePod();
+  const peers = useLoad((signal) => backend.call('peer.list', {}, { signal }), []).value?.peers ?? [];
+  const addresses = peers.filter(({ device }) => !device.trusted).flatMap((peer) => peer.addresses.slice(0, 1));
+  return <Notice tone="warn">{`Write the new address on your recovery kit: ${addresses.join(', ')}`}</Notice>;
 }
 
 /** A name that the user chose keeps its case. */
