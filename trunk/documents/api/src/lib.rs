@@ -12,6 +12,7 @@ pub mod app;
 pub mod backup;
 pub mod binding;
 pub mod cache;
+pub mod calendar;
 pub mod changes;
 pub mod cluster;
 pub mod conflict;

@@ -6,6 +6,7 @@ mod folder_rows;
 use self::declare::methods;
 use self::folder_rows::with_folder_rows;
 use crate::cache::{CacheContents, CacheReadRequest, CacheWriteRequest, CacheWritten};
+use crate::calendar::{RemindersAnswer, RemindersRequest};
 use crate::dav::{DavAccount, DavAddRequest, DavEnableRequest, DavListenRequest, DavListener};
 use crate::domain::{AddDomainRequest, Domain, DomainsAnswer, RemoveDomainRequest};
 use crate::domain::{DomainCertificate, RetryCertificateRequest};
@@ -408,6 +409,9 @@ with_folder_rows! {
     /// Returns the state of the HTTPS listener for DAV.
     DavStatus = "dav.status": Empty => DavListener
         { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Lists the reminders of calendar events that are due.
+    CalendarReminders = "calendar.reminders": RemindersRequest => RemindersAnswer
+        { apps: No, space: No, lens: No, console: No, audit: No };
 
     /// Makes the identity's handle a Fediverse account.
     SocialEnable = "social.enable": social::SocialEnableRequest => social::SocialAccount

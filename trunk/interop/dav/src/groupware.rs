@@ -1,7 +1,7 @@
 //! CardDAV (RFC 6352) and CalDAV (RFC 4791) over the collections `contacts` and `events`.
 //!
 //! - Syntax: `target` (URLs), `xml`, `request`, `conditions`, `multistatus`, `failure`
-//! - Queries: `filter`, `occurrences`
+//! - Queries: `filter`, `occurrences`, `reminders`
 //! - Documents as resources: `resource`, `mapping`, `calendar`, `catalog`, `change_log`
 //! - Methods: `objects`, `collections`, `properties`, `reports`; they do their I/O through `store`
 //!
@@ -20,6 +20,7 @@ mod multistatus;
 mod objects;
 mod occurrences;
 mod properties;
+pub(crate) mod reminders;
 mod reports;
 mod request;
 mod resource;

@@ -32,6 +32,7 @@ struct Dav {
     throttle: Mutex<throttle::Throttle>,
     listener: listener::Listener,
     groupware: groupware::State,
+    reminders: groupware::reminders::Reminders,
     webdav: webdav::State,
 }
 
@@ -51,6 +52,7 @@ fn register(features: &mut Features, options: &PodOptions) {
         throttle: Mutex::default(),
         listener: listener::Listener::open(&options.dir),
         groupware: groupware::State::default(),
+        reminders: groupware::reminders::Reminders::default(),
         webdav: webdav::State::default(),
     });
     rhizome_node::add_methods! { features;
@@ -58,6 +60,7 @@ fn register(features: &mut Features, options: &PodOptions) {
         plain DavListen => listener::listen;
         plain DavEnable => listener::enable;
         bare DavStatus => listener::status;
+        plain CalendarReminders => groupware::reminders::list;
     }
 }
 

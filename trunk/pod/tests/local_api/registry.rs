@@ -12,7 +12,7 @@ async fn every_declared_method_has_exactly_one_handler() {
             AdminOpen::NAME => cfg!(feature = "admin"),
             ConsoleOpen::NAME => cfg!(feature = "console"),
             // The `rhizome` program registers these.
-            _ if name.starts_with("dav.") => false,
+            _ if name.starts_with("dav.") || name.starts_with("calendar.") => false,
             _ if name.contains("social.") => cfg!(feature = "social"),
             _ => true,
         };

@@ -5,6 +5,7 @@ mod cache;
 
 pub(super) use attachments::Writer;
 pub(crate) use cache::State;
+pub(super) use cache::keep_while_open;
 
 use super::calendar::Calendar;
 use super::catalog::{Catalog, Entry};

@@ -55,14 +55,18 @@ impl State {
         }
         let cache = Arc::new(Mutex::new(Cache::open(replica, kind)?));
         slots.push(Slot { replica: weak, kind, cache: Arc::downgrade(&cache) });
-        // This task owns the cache, which must not keep a closed replica's index open.
-        let (handle, owned) = (replica.handle.clone(), Arc::clone(&cache));
-        node.tasks().spawn(async move {
-            let _closed = handle.while_open(std::future::pending::<()>()).await;
-            drop(owned);
-        });
+        keep_while_open(node, replica, Arc::clone(&cache));
         Ok(cache)
     }
+}
+
+/// Gives a cache to a task that drops it in time: it must not keep a closed replica's index open.
+pub(crate) fn keep_while_open(node: &Node, replica: &Identity, cache: impl Send + 'static) {
+    let handle = replica.handle.clone();
+    node.tasks().spawn(async move {
+        let _closed = handle.while_open(std::future::pending::<()>()).await;
+        drop(cache);
+    });
 }
 
 impl Cache {
