@@ -62,6 +62,11 @@ export type Methods = {
   'console.diff': { request: { before: string; after: string }; answer: DiffPart[]; event: never };
   'console.qr': { request: { text: string }; answer: { svg: string }; event: never };
   'console.storage': { request: object; answer: { attachment_bytes: number }; event: never };
+  'console.login': {
+    request: { enabled?: boolean };
+    answer: { state: 'on' | 'off' | 'service' | 'unavailable' };
+    event: never;
+  };
   'console.folder.pick': { request: object; answer: { dir: string | null }; event: never };
   'console.folder.add': {
     request: Api['FolderAddRequest'] & { space?: string };

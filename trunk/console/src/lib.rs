@@ -7,6 +7,7 @@
 mod assets;
 mod backups;
 mod changes;
+mod desktop;
 mod diff;
 mod folders;
 mod guard;

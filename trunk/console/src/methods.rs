@@ -1,7 +1,7 @@
 //! The methods that the owner token may call: those whose policy allows it, and the console's own.
 
 use crate::picker::Purpose;
-use crate::{BackupJob, Site, changes, diff, folders, pins, session, vault};
+use crate::{BackupJob, Site, changes, desktop, diff, folders, pins, session, vault};
 use axum::body::Bytes;
 use axum::http::{HeaderMap, HeaderValue};
 use futures_util::stream::{self, BoxStream, StreamExt};
@@ -9,8 +9,8 @@ use qrcode::QrCode;
 use qrcode::render::svg;
 use rhizome_api::policy::{self, Console};
 use rhizome_api::{
-    ApiError, Envelope, FolderAdd, FolderExpire, Method, PinAdd, PinExport, PinHistory, Problem,
-    SitePublish, schema_name,
+    ApiError, DeviceLink, Envelope, FolderAdd, FolderExpire, Method, PinAdd, PinExport, PinHistory,
+    Problem, SitePublish, schema_name,
 };
 use rhizome_home::client::IDENTITY_HEADER;
 use rhizome_home::clock;
@@ -31,6 +31,7 @@ const EXPORT: &str = "console.export";
 const WATCH: &str = "console.watch";
 const PING: &str = "console.ping";
 const LINK: &str = "console.link";
+const LOGIN: &str = "console.login";
 const FOLDER_PICK: &str = "console.folder.pick";
 const FOLDER_ADD: &str = "console.folder.add";
 const FOLDER_IS_VAULT: &str = "console.folder.is_vault";
@@ -86,7 +87,7 @@ pub(crate) fn names(site: &Site) -> Vec<&'static str> {
     let mut names: Vec<_> = policy::for_console().map(|(name, _)| name).collect();
     names.extend([DIFF, QR, STORAGE, WATCH, PING, LINK, FOLDER_PICK, FOLDER_ADD, SITE_PUBLISH]);
     names.extend([PIN_HISTORY, PIN_EXPORT, PIN_BUCKET, FOLDER_MODE, FOLDER_EXPIRE]);
-    names.extend([FOLDER_IS_VAULT, FOLDER_NOTES]);
+    names.extend([FOLDER_IS_VAULT, FOLDER_NOTES, LOGIN]);
     if site.console().backups.get().is_some() {
         names.extend([BACKUP_READ, BACKUP_CLOSE]);
     }
@@ -102,7 +103,11 @@ pub(crate) async fn call(
 ) -> Result<Reply, ApiError> {
     let access = policy::of(name).console;
     if access == Console::Yes {
-        return Ok(answer(caller, name, body).await);
+        let reply = answer(caller, name, body).await;
+        return Ok(match name {
+            DeviceLink::NAME => desktop::announce_link_requests(site.node.home().dir(), reply),
+            _ => reply,
+        });
     }
     // Only an object: serde would also read a request, and its path, from an array.
     let request = Value::Object(read_json(&body)?);
@@ -158,6 +163,7 @@ async fn call_own(
             let (key, _) = site.console().sessions.issue(clock::now_ms(), false);
             json!({ "url": session::link(site.address, &key) })
         }
+        (LOGIN, _) => desktop::login(site.node.home().dir(), request["enabled"].as_bool()).await?,
         (FOLDER_PICK, _) => {
             let purpose = match request["purpose"].as_str() {
                 Some("backup") => Purpose::Backup,

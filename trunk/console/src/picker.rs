@@ -3,6 +3,7 @@
 //! The owner token can open the dialog but cannot answer it, so a stolen token reaches only the
 //! directory that the user chose.
 
+use crate::desktop;
 use rhizome_api::{ApiError, Problem};
 use std::io;
 use std::process::{Output, Stdio};
@@ -60,6 +61,11 @@ impl Picker {
     async fn show_dialog(&self, purpose: Purpose) -> Result<Option<String>, ApiError> {
         let mut chosen = self.chosen.try_lock().map_err(|_| failed("one is open already"))?;
         *chosen = None;
+        if let Some(output) = desktop::run(&["--pick-folder"]).await {
+            let dir = choice(output)?;
+            *chosen = dir.clone().map(|dir| (purpose, dir));
+            return Ok(dir);
+        }
         for (program, arguments) in DIALOGS {
             let mut command = Command::new(program);
             match command.args(*arguments).stdin(Stdio::null()).kill_on_drop(true).output().await {
@@ -73,7 +79,10 @@ impl Picker {
             }
         }
         let programs: Vec<_> = DIALOGS.iter().map(|(program, _)| *program).collect();
-        Err(failed(&format!("it needs the program {}", programs.join(" or "))))
+        Err(failed(&format!(
+            "it needs rhizome-desktop with a portal, or {}",
+            programs.join(" or ")
+        )))
     }
 
     /// Fails unless `dir` is the user's latest choice, and was chosen for `purpose`.
@@ -93,7 +102,8 @@ fn choice(output: Output) -> Result<Option<String>, ApiError> {
             let line = String::from_utf8(output.stdout).map_err(|_| {
                 ApiError::new(Problem::INVALID, "the folder's path is not valid UTF-8")
             })?;
-            let dir = line.strip_suffix(if cfg!(windows) { "\r\n" } else { "\n" });
+            let dir = line.strip_suffix('\n');
+            let dir = if cfg!(windows) { dir.map(|it| it.trim_end_matches('\r')) } else { dir };
             Ok(dir.map(str::to_owned))
         }
         // Zenity also exits with 1 if it has no display.

@@ -8,4 +8,6 @@ export async function answerFolderDialog(dir) {
   const programs = await folderWith('bin', { [name]: `#!/bin/sh\necho '${dir}'` });
   await chmod(join(programs, name), 0o700);
   process.env.PATH = programs + delimiter + process.env.PATH;
+  // Otherwise the developer's desktop portal would show the dialog.
+  process.env.DBUS_SESSION_BUS_ADDRESS = 'disabled:';
 }

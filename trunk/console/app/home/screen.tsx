@@ -8,6 +8,7 @@ import { usePod, useStatus } from '../hooks/pod.ts';
 import { UNKNOWN, present } from '../model/safety.js';
 import { ItemRow, itemKey } from '../search/item.tsx';
 import { Finder } from '../search/screen.tsx';
+import { LoginCard } from '../settings/login.tsx';
 import { RetentionQuestion } from '../settings/retention.tsx';
 import { Warnings } from '../share/mark.tsx';
 import type { Context, Screen } from '../types.js';
@@ -28,6 +29,7 @@ export function homeScreen(attention: (context: Context) => Node) {
         <SafetyLine />
         <Recent />
         <Dom render={attention} />
+        <LoginCard onlyIfOff />
         {usePod().backend.methods.has('snapshot.retention') && <RetentionQuestion />}
       </Finder>
     </Page>

@@ -2,6 +2,7 @@
 
 /** @import { Api, Context } from '../types.js' */
 import { checkHealth, repair } from '../home/health.tsx';
+import { loginSetting } from '../settings/login.tsx';
 import { retentionCard } from '../settings/retention.tsx';
 import { appearanceCard } from '../shell/theme.ts';
 import { badge, card, facts, page, row } from '../ui/blocks.js';
@@ -22,6 +23,7 @@ export function settings(context) {
     'Settings',
     'Each identity has its own keys, devices and documents.',
     card('Identities', [list, h('div.padded', identityChoices(context))]),
+    loginSetting(context),
     retentionCard(context),
     appearanceCard(),
     card('Maintenance', [

@@ -3,6 +3,7 @@
 /** @import { Context } from '../types.js' */
 import { createIdentity, joinIdentity } from '../flows/identity.js';
 import { recover } from '../backup/recover.tsx';
+import { loginOffer } from '../settings/login.tsx';
 import { splash } from '../ui/blocks.js';
 import { h } from '../ui/dom.js';
 import { icon } from '../ui/icons.js';
@@ -30,4 +31,4 @@ export const identityChoices = (context) =>
 
 /** @param {Context} context */
 export const welcome = (context) =>
-  splash('Welcome to Rhizome', 'Your data, on your devices.', identityChoices(context));
+  splash('Welcome to Rhizome', 'Your data, on your devices.', identityChoices(context), loginOffer(context));
