@@ -62,10 +62,10 @@ jobs:
         run: |
           rustup default 1.95.0
           rustup target add "$TRIPLE"
-          cargo build --locked --release -p rhizome-cli --target "$TRIPLE"
+          cargo build --locked --release -p rhizome-cli -p rhizome-desktop --target "$TRIPLE"
           "target/$TRIPLE/release/$BINARY" --version
           mkdir dist
-          tar -czf "dist/rhizome-$TRIPLE.tar.gz" README.md LICENSE-* -C "target/$TRIPLE/release" "$BINARY"
+          tar -czf "dist/rhizome-$TRIPLE.tar.gz" README.md LICENSE-* -C "target/$TRIPLE/release" "$BINARY" "${BINARY/rhizome/rhizome-desktop}"
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.target }}

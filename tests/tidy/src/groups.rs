@@ -16,7 +16,8 @@ const GROUPS: &[(&str, &[&str])] = &[
 ];
 
 /// The crates in no group. They assemble the product, and may import every group.
-const ASSEMBLY: &[&str] = &["trunk/console", "trunk/runtime", "trunk/pod", "trunk/cli"];
+const ASSEMBLY: &[&str] =
+    &["trunk/console", "trunk/runtime", "trunk/pod", "trunk/cli", "trunk/desktop"];
 
 /// The group that contains a path.
 pub fn group_of(path: &str) -> Option<&'static str> {

@@ -553,6 +553,7 @@ pub const TABLE: &[Row] = &[
         ],
     ),
     io("trunk/pod", &["trunk/runtime"]),
+    io("trunk/desktop", &["trunk/documents/api", "trunk/daemon/home"]),
     io(
         "trunk/interop/dav",
         &[

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 /// The binaries that checks start.
-const BINARIES: [&str; 3] = ["rhizome", "rhizome-bindings", "rhizome-sim"];
+const BINARIES: [&str; 4] = ["rhizome", "rhizome-desktop", "rhizome-bindings", "rhizome-sim"];
 
 /// The package of the end-to-end tests.
 pub const END_TO_END: &str = "rhizome-it";

@@ -192,6 +192,13 @@ pub const CHECKS: &[Check] = &[
         run: js::story,
     },
     Check {
+        name: "desktop",
+        about: "the Debian package on a virtual desktop, from the first run to a restore",
+        daily: false,
+        needs: &[WasmTarget, Node, SDK, CONSOLE, Chromium],
+        run: js::desktop,
+    },
+    Check {
         name: "arm",
         about: "the ARM64 package syncs with a native pod, under emulation",
         daily: false,

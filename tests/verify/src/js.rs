@@ -63,6 +63,14 @@ pub fn story(root: &Path, options: Options) -> Outcome {
     with_package(&[test], root, options)
 }
 
+/// Uses the Debian package on a virtual desktop, without a terminal.
+pub fn desktop(root: &Path, options: Options) -> Outcome {
+    let name = "trunk/desktop/test/journey/journey.test.js".to_owned();
+    let step = test_runner("node", root).with(&["--test", &name]);
+    let job = Job { name, step, load: Load::Heavy, network: Network::Loopback };
+    run_files("desktop", vec![job], root, options)
+}
+
 /// Measures the package's download size.
 pub fn size(root: &Path, options: Options) -> Outcome {
     with_package(&[script("size", root).measuring()], root, options)
@@ -154,7 +162,7 @@ fn build_package(root: &Path, options: Options) -> Outcome {
     if let Err(error) = std::fs::create_dir_all(&folder) {
         return Outcome::Failed { output: format!("cannot create {}: {error}", folder.display()) };
     }
-    let build = build::binary("rhizome").with(&["--bin", BINDINGS]);
+    let build = build::binary("rhizome").with(&["--bin", "rhizome-desktop", "--bin", BINDINGS]);
     let program = Path::new(&target(root)).join("debug").join(BINDINGS);
     let replica = web::replica(root);
     let bind = Step::program(program).with(&[&replica.to_string_lossy(), REPLICA]);

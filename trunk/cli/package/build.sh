@@ -7,7 +7,7 @@ readonly USAGE="Usage: $0 [--out FOLDER] [--binary FILE] [--prebuilt-wasm] [--ar
 
   --arm64          cross-compile a static binary for 64-bit ARM; needs qemu-aarch64
   --out FOLDER     where to write the packages [default: target/dist]
-  --binary FILE    package this binary instead of making a release build
+  --binary FILE    package this binary and the rhizome-desktop beside it, without a release build
   --prebuilt-wasm  use sdk/js/wasm as it is
   --quick          compress the phone app less, for tests"
 
@@ -53,7 +53,7 @@ compile() {
     RHIZOME_CONSOLE_REQUIRED=1 trunk/cli/package/cross.sh build aarch64-unknown-linux-musl --release
     binary=$target/cross/aarch64-unknown-linux-musl/release/rhizome
   elif [ -z "$binary" ]; then
-    RHIZOME_CONSOLE_REQUIRED=1 cargo build --locked --release -p rhizome-cli
+    RHIZOME_CONSOLE_REQUIRED=1 cargo build --locked --release -p rhizome-cli -p rhizome-desktop
     binary=$target/release/rhizome
   fi
 }
@@ -71,6 +71,12 @@ stage() {
   rhizome completions zsh >"$share/zsh/site-functions/_rhizome"
   rhizome completions fish >"$share/fish/vendor_completions.d/rhizome.fish"
   install -Dm644 -t "$share/applications" trunk/cli/package/rhizome.desktop
+  if [ -z "$arm64" ] && [ -x "$binary-desktop" ]; then
+    install -s "$binary-desktop" "$1/bin/rhizome-desktop"
+  else
+    echo 'The package has no rhizome-desktop; its menu entry opens a browser.'
+    sed -i 's/^Exec=.*/Exec=rhizome open/' "$share/applications/rhizome.desktop"
+  fi
   install -Dm644 trunk/console/app/logo.svg "$share/icons/hicolor/scalable/apps/rhizome.svg"
   install -Dm644 -t "$share/doc/rhizome" README.md LICENSE-APACHE LICENSE-MIT
   cp -r docs "$share/doc/rhizome"
@@ -98,7 +104,7 @@ deb() (
   if [ -n "$arm64" ]; then
     depends=ca-certificates architecture=arm64
   else
-    depends=$(dpkg-shlibdeps -O deb/usr/bin/rhizome)
+    depends=$(dpkg-shlibdeps -O deb/usr/bin/*)
     architecture=$(dpkg --print-architecture)
   fi
   cat >deb/DEBIAN/control <<END
@@ -108,7 +114,7 @@ Architecture: $architecture
 Maintainer: ${DEBFULLNAME:-Rhizome contributors}${DEBEMAIL:+ <$DEBEMAIL>}
 Installed-Size: $(du -sk deb/usr | cut -f1)
 Depends: ${depends#shlibs:Depends=}
-Recommends: xdg-utils
+Recommends: xdg-utils, xdg-desktop-portal-gtk | xdg-desktop-portal-backend
 Section: utils
 Priority: optional
 Description: local-first, end-to-end encrypted personal data store

@@ -29,6 +29,7 @@ fi
 case $action in
   build) exec cargo-zigbuild rustc "${flags[@]}" -- -C link-self-contained=no -C target-feature=+crt-static ;;
   # Zig rejects mimalloc's use of __DATE__ in optimized builds for Windows.
-  check) exec cargo-zigbuild check "${flags[@]}" --config profile.dev.package.libmimalloc-sys.opt-level=0 ;;
+  check) exec cargo-zigbuild check "${flags[@]}" -p rhizome-desktop --bin rhizome-desktop \
+    --config profile.dev.package.libmimalloc-sys.opt-level=0 ;;
   *) echo "$USAGE" >&2; exit 2 ;;
 esac

@@ -58,6 +58,7 @@ test('the .deb runs the console and the demo', { skip }, async () => {
   const dpkg = [`--root=${root}`, `--log=${root}/log`, '--force-depends,not-root,bad-path', '--path-include=*'];
   run('dpkg', [...dpkg, '--install', built('.deb')]);
   for (const path of [
+    '../bin/rhizome-desktop',
     'rhizome/app/index.html',
     'rhizome/app/rhizome_wasm_bg.wasm.br',
     'man/man1/rhizome-service-install.1.gz',
