@@ -83,6 +83,10 @@ async function remind({ desktop, tray }) {
   await desktop.notified(/^Choir: (Today|Tomorrow) at \d\d:\d\d\n&lt;b&gt;Hall&lt;\/b&gt; &amp; yard$/);
   await add([event('Dinner', 30)], '--space', 'Family');
   await desktop.notified(/^Dinner: /);
+  const start = { $timestamp: new Date(Date.now() + 600_000).toISOString() };
+  await desktop.rhizome('data', 'set', 'events/call', JSON.stringify({ title: 'Call', start, reminders: [15] }));
+  await tray.openMenu();
+  await desktop.notified(/^Call: /);
 }
 
 async function reportBackupOnce({ desktop, tray }) {
@@ -101,7 +105,7 @@ async function reportStop({ desktop, tray, shell }) {
   await tray.openMenu();
   await desktop.notified(/^Rhizome is not running/);
   const titles = desktop.notifications.map((it) => it.split(':')[0]);
-  assert.deepEqual(titles, ['Choir', 'Dinner', 'A backup failed', 'Rhizome is not running']);
+  assert.deepEqual(titles, ['Choir', 'Dinner', 'Call', 'A backup failed', 'Rhizome is not running']);
   await tray.choose('Quit and stop syncing', () => shell.exitCode !== null);
   assert.equal(shell.exitCode, 0);
 }

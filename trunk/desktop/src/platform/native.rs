@@ -5,6 +5,7 @@ use crate::icon;
 use crate::view::{Action, Notice, Update, Updates, View};
 use std::io;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::sync::mpsc::Sender;
 use tray_icon::menu::{Menu, MenuEvent, MenuId, MenuItem};
 use tray_icon::{Icon, TrayIcon, TrayIconBuilder};
@@ -41,9 +42,9 @@ pub fn run(actions: Sender<Action>, start: impl FnOnce(Updates)) {
         }
     };
     let (clicks, updates) = (events.create_proxy(), events.create_proxy());
-    MenuEvent::set_event_handler(Some(move |event: MenuEvent| {
+    MenuEvent::set_event_handler(Some(Arc::new(move |event: MenuEvent| {
         let _ = clicks.send_event(Event::Clicked(event.id));
-    }));
+    })));
     start(Box::new(move |update| drop(updates.send_event(Event::Update(update)))));
     let mut tray = Tray { actions, icon: None, view: View::default(), items: Vec::new() };
     if let Err(error) = events.run_app(&mut tray) {
