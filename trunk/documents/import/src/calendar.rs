@@ -26,6 +26,7 @@ use crate::names::cut;
 use crate::records::{Input, Record, Records};
 use crate::revision::Revision;
 use header::Header;
+pub use header::with_settings;
 pub use tree::{Component, LocalTime, Property, TimeZones};
 pub use write::CalendarWriter;
 use zones::{Moment, Zones};
@@ -131,6 +132,11 @@ fn document(origin: &Origin<'_>, path: &str, lines: Vec<Line>, header: &Header) 
 /// so that renaming a file changes nothing.
 fn name_calendar(draft: &mut Draft, path: &str, header: &Header) {
     let revision = draft.revision.get_or_insert_default();
+    revision.color.clone_from(&header.color);
+    if let Some(id) = header.exported_id() {
+        revision.calendar_id = Some(id.to_owned());
+        draft.fields.insert("calendarId".to_owned(), Field::text(id));
+    }
     if let Some(name) = &header.name {
         revision.calendar = Some(name.clone());
         revision.unnamed_hash = Some(content_hash(&draft.collection, &draft.fields));

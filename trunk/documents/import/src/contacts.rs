@@ -8,7 +8,7 @@ use crate::import::{Draft, Former, Origin};
 use crate::importer::Importer;
 use crate::item::ItemError;
 use crate::records::{Input, Record, Records};
-use crate::revision::Revision;
+use crate::revision::{Revision, served_key};
 
 /// A shorter UID is probably a counter, which other files use too.
 pub(crate) const UNIQUE_ID_BYTES_MIN: usize = 16;
@@ -69,7 +69,8 @@ fn document(origin: &Origin<'_>, path: &str, mut lines: Vec<Line>) -> Draft {
     draft.fields = mapped_fields(&CONTACT_FIELDS, &lines);
     let modified = draft.date(value("REV").as_deref());
     draft.times(None, modified);
-    draft.revision = Some(Box::new(Revision { uid, modified, ..Revision::default() }));
+    let served = value("UID").map(|uid| served_key(&uid, &draft.fields));
+    draft.revision = Some(Box::new(Revision { uid, served, modified, ..Revision::default() }));
     if let Some(members) = group::members(&lines) {
         draft.text("kind", "group");
         draft.texts("members", members);

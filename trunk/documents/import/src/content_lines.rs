@@ -3,6 +3,7 @@
 //! A document keeps all its lines, plus ordinary fields for the common properties. An export writes
 //! the kept lines and regenerates only those whose field was edited, so nothing is lost either way.
 
+mod old_card;
 mod read;
 
 use data_encoding::BASE64;

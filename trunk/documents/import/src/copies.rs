@@ -158,12 +158,14 @@ impl<'a> Candidate<'a> {
     fn yields_to(&self, other: &Self) -> Option<SkipReason> {
         let (own, theirs) = (self.revision, other.revision);
         let is_message = own.method.is_some() || theirs.method.is_some();
-        let in_other_calendar = own.calendar != theirs.calendar;
+        let in_other_calendar =
+            (&own.calendar, &own.calendar_id) != (&theirs.calendar, &theirs.calendar_id);
         let is_equal = self.item.content_hash == other.item.content_hash;
         // Some generators reuse one UID throughout a file.
         let may_be_unrelated = self.path == other.path && own.sequence == theirs.sequence;
         // One meeting can be in several calendars.
-        let are_named = own.unnamed_hash.is_some() && theirs.unnamed_hash.is_some();
+        let are_named = own.unnamed_hash.is_some() && theirs.unnamed_hash.is_some()
+            || own.calendar_id != theirs.calendar_id;
         let is_shared = in_other_calendar && (are_named || is_equal);
         if self.item.has_weak_id || !is_message && (may_be_unrelated || is_shared) {
             return None;

@@ -3,6 +3,7 @@
 //! Encoding, separator, header row and column types are detected unless options set them. The text
 //! stays in memory while the rows are parsed one by one.
 
+mod code_format;
 mod columns;
 mod dialect;
 mod released;
@@ -16,7 +17,7 @@ use std::io::{self, Cursor};
 use csv::{Position, Reader, ReaderBuilder, StringRecord};
 use encoding_rs::WINDOWS_1252;
 
-use crate::field::short_hash;
+use crate::field::{content_hash, short_hash};
 use crate::import::{Draft, Former, Origin};
 use crate::item::{ItemError, LossKind};
 use crate::layout::Column;
@@ -29,7 +30,7 @@ use crate::text::decode_owned;
 
 use columns::{Profile, Typed};
 use dialect::{Dialect, is_blank};
-use sheet::{CellTypes, LINE_BREAK};
+use sheet::{CellTypes, Codes, LINE_BREAK};
 pub use workbook::split_sheet;
 pub(crate) use workbook::{Workbook, has_workbook_name, tables};
 pub use write::TableWriter;
@@ -90,14 +91,31 @@ pub(crate) struct Table {
 
 /// Reads the table at `path`.
 pub(crate) fn load(origin: &mut Origin<'_>, path: &str) -> Result<Table, ItemError> {
+    load_with(origin, path, Codes::Displayed)
+}
+
+/// The identities that the rows of a sheet had while only formats such as `00000` marked codes.
+fn former_sheet_rows(origin: &mut Origin<'_>, path: &str) -> BTreeMap<u64, Former> {
+    let Ok(mut table) = load_with(origin, path, Codes::ZerosOnly) else { return BTreeMap::new() };
+    let rows = table.rows.len();
+    let former = |row: usize| {
+        let draft = table.draft(row as u64).ok()?;
+        let hash = content_hash(&draft.collection, &draft.fields);
+        Some((table.rows[row].at.line(), Former { name: Some(draft.original_id), hash }))
+    };
+    (0..rows).filter_map(former).collect()
+}
+
+fn load_with(origin: &mut Origin<'_>, path: &str, codes: Codes) -> Result<Table, ItemError> {
     let mut losses = Vec::new();
     let mut options = origin.options.clone();
     let sheet = split_sheet(path).filter(|_| !origin.library.entries.contains_key(path));
     let ((mut text, former), cell_types) = match sheet {
         Some(sheet) => {
             options.separator = Some(',');
-            let (text, types) = workbook::read(origin, sheet, &mut losses)?;
-            ((text, BTreeMap::new()), Some(types))
+            let (text, types) = workbook::read(origin, sheet, codes, &mut losses)?;
+            let former = types.has_formatted_codes().then(|| former_sheet_rows(origin, path));
+            ((text, former.unwrap_or_default()), Some(types))
         }
         None => (read_text(origin, path, &mut losses)?, None),
     };

@@ -10,7 +10,7 @@ use crate::path::{extension, file_name, folder, hidden_part};
 use crate::records::Input;
 use crate::source::{Source, SourceError};
 use crate::takeout::FileFolders;
-use crate::{csv_table, google_keep, markdown, notion, roam, twitter};
+use crate::{csv_table, google_keep, maildir, markdown, notion, roam, twitter};
 
 /// Extensions of archives, which are not opened from inside a source.
 pub(crate) const ARCHIVES: [&str; 7] = ["zip", "tgz", "gz", "tar", "7z", "rar", "textpack"];
@@ -93,7 +93,8 @@ pub(crate) fn candidates(
         extensions.contains(&extension(path).as_str()).then_some(importer)
     };
     let candidate = |path: &String| {
-        if hidden_part(folder(path)).is_some() || file_name(path).starts_with("._") {
+        let in_hidden_folder = hidden_part(path).is_some_and(|part| part.len() < path.len());
+        if in_hidden_folder || file_name(path).starts_with("._") {
             return None;
         }
         // Keep names files after titles, which may begin with a dot.
@@ -120,6 +121,7 @@ pub(crate) fn candidates(
 pub(crate) fn format_of(source: &dyn Source, path: &str) -> Option<Importer> {
     let extension = extension(path);
     Some(match extension.as_str() {
+        _ if maildir::is_message(path) => Importer::Mbox,
         "md" | "html" if notion::page_id(path).is_some() => Importer::Notion,
         note if markdown::EXTENSIONS.contains(&note) => Importer::Markdown,
         "csv" | "tsv" => Importer::Csv,

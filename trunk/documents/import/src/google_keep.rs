@@ -5,12 +5,13 @@
 
 use serde_json::{Map, Value};
 
-use crate::field::{FIELD_DEPTH_MAX, Field, Fields};
+use crate::field::{FIELD_DEPTH_MAX, Field, Fields, content_hash};
 use crate::html;
-use crate::import::{Draft, Origin};
+use crate::import::{Draft, Former, Origin};
 use crate::item::{ItemError, LossKind};
 use crate::json::{lenient, value_length};
 use crate::library::Reference;
+use crate::markdown::plain;
 use crate::media::stated_media_type;
 use crate::names::{cut, field_name};
 use crate::path::{file_name, stem};
@@ -75,7 +76,7 @@ pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Option<Draft>,
     let title = take_text(&mut json, "title").filter(|title| !title.trim().is_empty());
     let title = title.or_else(|| first_line(&body, &items));
     draft.text("title", title.unwrap_or_else(|| stem(path).to_owned()));
-    draft.text("body", body);
+    draft.text("body", &body);
     if !items.is_empty() {
         draft.fields.insert("items".to_owned(), Field::List(items));
     }
@@ -95,6 +96,13 @@ pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Option<Draft>,
     draft.texts("links", urls);
     attach(origin, path, &mut json, &mut draft);
     keep_rest(json, &mut draft);
+    // A body is Markdown. Earlier releases stored the text unescaped.
+    let markdown = plain::escaped(&body);
+    if markdown != body {
+        let hash = content_hash(&draft.collection, &draft.fields);
+        draft.former = Some(Box::new(Former { name: None, hash }));
+        draft.text("body", markdown);
+    }
     Ok(Some(draft))
 }
 

@@ -264,6 +264,14 @@ impl Draft {
         draft
     }
 
+    /// Notes what an earlier release made of this item, so that importing it again corrects that
+    /// document and adds no second one.
+    pub(crate) fn corrects(&mut self, old: &Draft) {
+        let name = Some(old.original_id.clone()).filter(|name| *name != self.original_id);
+        let hash = content_hash(&old.collection, &old.fields);
+        self.former = Some(Box::new(Former { name, hash }));
+    }
+
     pub(crate) fn set(&mut self, name: &str, field: Field) {
         self.fields.insert(name.to_owned(), field);
     }

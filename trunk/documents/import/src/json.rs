@@ -1,6 +1,7 @@
 //! JSON arrays and JSON Lines: one element, one document.
 
 mod elements;
+mod exact;
 pub(crate) mod lenient;
 
 use std::cell::Cell;
@@ -65,7 +66,7 @@ pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
         None if has_lines => JsonElements::lines(decoded.text),
         None => JsonElements::recovering(decoded.text),
     };
-    Ok(elements.records(losses, move |origin, value| {
+    Ok(elements.exact().records(losses, move |origin, value| {
         let mut draft = row(origin, &path, value)?;
         let elements = list(value).iter().take(flattened.get());
         let former = elements.filter_map(|element| row(origin, &path, element).ok());

@@ -5,6 +5,7 @@
 
 mod front_matter;
 mod page_properties;
+pub(crate) mod plain;
 mod scan;
 mod vault;
 mod write;

@@ -1,8 +1,9 @@
-//! Mail: an mbox file is streamed one message at a time, and an `.eml` file is one message.
+//! Mail: an mbox file is streamed one message at a time, and an `.eml` or Maildir file is one.
 
 mod headers;
 mod id;
 mod parts;
+mod words;
 
 use std::io::BufRead;
 
@@ -12,6 +13,7 @@ use crate::field::{Field, content_hash};
 use crate::import::{Draft, Former, Origin};
 use crate::importer::Importer;
 use crate::item::ItemError;
+use crate::maildir;
 use crate::path::extension;
 use crate::records::{Input, RECORD_BYTES_MAX, Record, Records, read_chunk, until_error};
 use parts::Parts;
@@ -21,7 +23,7 @@ pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
     let head = reader.fill_buf()?;
     let end = if head.contains(&b'\r') && !head.contains(&b'\n') { b'\r' } else { b'\n' };
     let has_envelope = head.trim_ascii_start().starts_with(b"From ");
-    let is_mbox = has_envelope || extension(&path) != "eml";
+    let is_mbox = has_envelope || extension(&path) != "eml" && !maildir::is_message(&path);
     let mut splitter = Splitter { reader, end, is_mbox, envelope: Vec::new() };
     Ok(until_error(move || {
         let path = path.clone();
@@ -114,35 +116,54 @@ fn message(
     raw: &[u8],
 ) -> Result<Draft, ItemError> {
     let mail = parse(raw)?;
-    let mut lines = headers::unfolded(&mail);
-    let is_deleted = headers::is_deleted(&lines);
+    let is_deleted = headers::is_deleted(&headers::unfolded(&mail)) || maildir::is_trashed(path);
     let (id, released) = id::identify(origin, &mail, is_deleted)?;
-    let mut draft = Draft::record(Importer::Mbox, path, &id);
+    let read = |repairs| {
+        let parts = Parts::new(origin, &mail, !envelope.is_empty(), repairs);
+        (document(origin, (path, &id), envelope, &mail, &parts), parts.has_joined_words())
+    };
+    let (mut draft, has_joined_words) = read(true);
     (draft.is_deleted, draft.revision) = (is_deleted, Some(Box::default()));
-
-    let parts = Parts::new(origin, &mail, !envelope.is_empty());
-    let transcoded = parts.transcoded_headers(mail.root_part(), &mut draft);
-    let transcoded = transcoded.as_ref().and_then(|it| MessageParser::new().parse_headers(it));
-    if let Some(transcoded) = &transcoded {
-        lines = headers::unfolded(transcoded);
+    if is_deleted {
+        let hash = content_hash(&released.collection, &released.fields);
+        draft.former = Some(Box::new(Former { name: None, hash }));
+        draft.set("deleted", Field::Bool(true));
+    } else if has_joined_words || headers::repeats_addresses(&mail) {
+        draft.corrects(&read(false).0);
     }
-    headers::add_fields(transcoded.as_ref().unwrap_or(&mail), &lines, &mut draft);
-    draft.texts("tags", headers::labels(&lines));
-    let date = headers::date(&mail, &lines, envelope, origin.options.date_order, &mut draft.losses);
+    Ok(draft)
+}
+
+fn document(
+    origin: &Origin<'_>,
+    (path, id): (&str, &str),
+    envelope: &str,
+    mail: &Message<'_>,
+    parts: &Parts<'_>,
+) -> Draft {
+    let mut draft = Draft::record(Importer::Mbox, path, id);
+    let transcoded = parts.transcoded_headers(mail.root_part(), &mut draft);
+    let joined = parts.joined_headers(mail.root_part(), transcoded.as_deref());
+    let [transcoded, joined] = [&transcoded, &joined]
+        .map(|text| text.as_ref().and_then(|it| MessageParser::new().parse_headers(it)));
+    let written = transcoded.as_ref().unwrap_or(mail);
+    let (lines, repaired) = (headers::unfolded(written), joined.as_ref().unwrap_or(written));
+    headers::add_fields(repaired, &lines, &mut draft);
+    if parts.repairs() {
+        headers::add_repeated_addresses(repaired, &mut draft);
+    }
+    let joined_lines = joined.as_ref().map(headers::unfolded);
+    draft.texts("tags", headers::labels(joined_lines.as_ref().unwrap_or(&lines)));
+    let date = headers::date(mail, &lines, envelope, origin.options.date_order, &mut draft.losses);
     draft.times(date, None);
     parts.add_fields(&mut draft);
     draft.losses.dedup();
 
     // Gmail has labels instead of folders, and exports all mail as one file.
     if extension(path) != "mbox" || headers::values(&lines, "x-gmail-labels").next().is_none() {
-        draft.optional("folder", Some(&folder(path)));
+        draft.optional("folder", Some(&maildir::mail_folder(path).unwrap_or_else(|| folder(path))));
     }
-    if is_deleted {
-        let hash = content_hash(&released.collection, &released.fields);
-        draft.former = Some(Box::new(Former { name: None, hash }));
-        draft.set("deleted", Field::Bool(true));
-    }
-    Ok(draft)
+    draft
 }
 
 /// The mail folder of a file: `A/B` for Thunderbird's `A.sbd/B`, Apple's `A.mbox/B.mbox/mbox`,

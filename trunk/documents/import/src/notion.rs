@@ -1,6 +1,7 @@
 //! Notion exports, as Markdown with CSV or as HTML. Each page and database row becomes a note, and
 //! each database a note with its CSV attached. File names keep their page ids, so links still work.
 
+mod people;
 mod rows;
 
 use crate::field::{Field, Fields};
@@ -40,6 +41,21 @@ fn base(path: &str) -> &str {
 }
 
 pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Draft, ItemError> {
+    let (mut draft, has_people) = read_page(origin, path, true)?;
+    // Earlier releases kept the letters of avatars.
+    if has_people {
+        draft.corrects(&read_page(origin, path, false)?.0);
+    }
+    Ok(draft)
+}
+
+/// The note, and whether the page is HTML that shows people.
+fn read_page(
+    origin: &mut Origin<'_>,
+    path: &str,
+    reads_people: bool,
+) -> Result<(Draft, bool), ItemError> {
+    let mut has_people = false;
     let id = page_id(path)
         .ok_or_else(|| ItemError::invalid("not a Notion page: the file name has no page id"))?;
     let (mut properties, mut losses) = (Fields::new(), Vec::new());
@@ -49,7 +65,13 @@ pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Draft, ItemErr
         losses.extend(decoded.loss);
         body = unix_lines(&decoded.text);
         if extension(path) == "html" {
-            body = from_html(&body, &mut properties, &mut losses);
+            let mut tokens: Vec<Token> = html::tokens(&body).collect();
+            has_people = reads_people
+                && tokens.iter().any(|it| matches!(it, Token::Start(tag) if tag.has_class("user")));
+            if has_people {
+                tokens = people::without_avatars(tokens.into_iter());
+            }
+            body = from_html(tokens, has_people, &mut properties, &mut losses);
         } else {
             properties = rows::properties(origin, path, &body, &mut losses);
         }
@@ -80,7 +102,7 @@ pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Draft, ItemErr
             }
         }
     }
-    Ok(draft)
+    Ok((draft, has_people))
 }
 
 /// The path without the top folder, whose name differs in every export.
@@ -90,8 +112,13 @@ fn in_workspace(path: &str) -> &str {
         .map_or(path, |(_, rest)| rest)
 }
 
-fn from_html(page: &str, properties: &mut Fields, losses: &mut Vec<LossKind>) -> String {
-    let (mut out, mut tokens) = (Vec::new(), html::tokens(page));
+fn from_html(
+    page: Vec<Token>,
+    has_people: bool,
+    properties: &mut Fields,
+    losses: &mut Vec<LossKind>,
+) -> String {
+    let (mut out, mut tokens) = (Vec::new(), page.into_iter());
     while let Some(mut token) = tokens.next() {
         if let Token::Start(tag) = &mut token {
             if tag.has_class("property-row") {
@@ -99,8 +126,17 @@ fn from_html(page: &str, properties: &mut Fields, losses: &mut Vec<LossKind>) ->
                 let cell =
                     row.iter().position(|it| matches!(it, Token::Start(tag) if tag.name == "td"));
                 let (name, cell) = row.split_at(cell.unwrap_or(row.len()));
-                properties
-                    .insert(field_name(&html::plain_text(name.to_vec())), property(tag, cell));
+                let value = match people::names(cell) {
+                    names
+                        if has_people
+                            && !names.is_empty()
+                            && tag.has_class("property-row-person") =>
+                    {
+                        Field::List(names.into_iter().map(Field::Text).collect())
+                    }
+                    _ => property(tag, cell),
+                };
+                properties.insert(field_name(&html::plain_text(name.to_vec())), value);
                 // Files and related pages stay in the text, where they are links.
                 if tag.has_class("property-row-file") || tag.has_class("property-row-relation") {
                     out.extend(cell.iter().cloned().map(relinked));

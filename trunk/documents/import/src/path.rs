@@ -29,13 +29,14 @@ pub(crate) fn extension(path: &str) -> String {
     }
 }
 
-/// The shortest leading part of `path` that is hidden or belongs to an operating system.
+/// The shortest leading part of `path` that is hidden or belongs to an operating system. The
+/// folder of a Maildir message is not hidden.
 pub(crate) fn hidden_part(path: &str) -> Option<&str> {
-    let mut end = 0;
+    let (mut end, mail_folder_end) = (0, crate::maildir::directory(path).map(str::len));
     for segment in path.split('/') {
         end += segment.len();
         let system = matches!(segment, "__MACOSX" | "Thumbs.db" | "desktop.ini");
-        if segment.starts_with('.') && segment != "." || system {
+        if segment.starts_with('.') && segment != "." && Some(end) != mail_folder_end || system {
             return path.get(..end);
         }
         end += 1;

@@ -47,6 +47,8 @@ pub struct Plan {
     headers: BTreeMap<String, Vec<Column>>,
     #[serde(skip)]
     surplus: Vec<DocumentId>,
+    #[serde(skip)]
+    colors: BTreeMap<(Option<String>, Option<String>), String>,
 }
 
 /// A plan in numbers.
@@ -180,6 +182,7 @@ impl Survey {
                         recognised += 1;
                     }
                     plan.taste(&planned, &item);
+                    plan.note_color(&planned, &item);
                 }
             }
             plan.totals.count(&planned);
@@ -225,8 +228,17 @@ impl<'a> Context<'a> {
         *action = judge(item, &key.original_id, self, || edited(key));
         let Some(own) = item.revision.as_deref() else { return };
         let new_key = own.key().filter(|_| *action == Action::New);
+        if *action == Action::New
+            && own.served.as_ref().is_some_and(|it| self.existing.served.contains(it))
+        {
+            *action = Action::Skip(SkipReason::Exists);
+        }
         if item.format == Importer::Contacts {
-            if new_key.is_some_and(|(uid, _)| self.existing.other_contacts.contains(uid)) {
+            let is_exported = *action == Action::New
+                && self.existing.imported_contacts.contains(key.document_id().as_str());
+            if is_exported
+                || new_key.is_some_and(|(uid, _)| self.existing.other_contacts.contains(uid))
+            {
                 *action = Action::Skip(SkipReason::Exists);
             }
             return;
@@ -301,6 +313,23 @@ impl Plan {
         &self.surplus
     }
 
+    /// The colors that the source gives calendars, by calendar id and name.
+    #[must_use]
+    pub const fn colors(&self) -> &BTreeMap<(Option<String>, Option<String>), String> {
+        &self.colors
+    }
+
+    fn note_color(&mut self, planned: &PlannedItem, item: &Item) {
+        if let Some(own) = item.revision.as_deref()
+            && let Some(color) = &own.color
+            && (planned.calendar.is_none() || planned.calendar == own.calendar)
+            && (planned.action.writes() || planned.action == Action::Same)
+        {
+            let calendar = (own.calendar_id.clone(), own.calendar.clone());
+            self.colors.entry(calendar).or_insert_with(|| color.clone());
+        }
+    }
+
     /// The row and column order of each table and bookmark file.
     pub fn layouts(&self) -> impl Iterator<Item = Layout> {
         self.items.chunk_by(|left, right| left.path == right.path).filter_map(|file| {
@@ -343,6 +372,7 @@ impl Plan {
             sample: Vec::new(),
             headers: BTreeMap::new(),
             surplus: Vec::new(),
+            colors: BTreeMap::new(),
         }
     }
 

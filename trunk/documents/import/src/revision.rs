@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::contacts::UNIQUE_ID_BYTES_MIN;
-use crate::field::{ContentHash, Field, Fields};
+use crate::calendar::Component;
+use crate::contacts::{UNIQUE_ID_BYTES_MIN, vcard_text};
+use crate::field::{ContentHash, Field, Fields, short_hash};
 use crate::item::SkipReason;
 
 /// Fields that a partial copy of an event lacks.
@@ -23,6 +24,34 @@ pub struct Existing {
     pub other_events: Vec<Revision>,
     /// The UIDs of contacts that did not come from an import.
     pub other_contacts: BTreeSet<String>,
+    /// The UIDs of imported contacts. An export gives a card without one its document id.
+    pub imported_contacts: BTreeSet<String>,
+    /// The [`served_key`] of each document under the UIDs that an export can give it.
+    pub(crate) served: BTreeSet<String>,
+}
+
+impl Existing {
+    /// Notes that an export can give a stored contact or event this UID.
+    pub fn add_served(&mut self, uid: &str, stored: &rhizome_schema::Fields) {
+        let mut fields = rhizome_lines::import_fields(stored);
+        // A card without a name is exported with its company, email address or number as one.
+        if !["name", "title", "start"].iter().any(|name| fields.contains_key(*name))
+            && let Some(card) = vcard_text(&fields, &|_| None).as_deref().and_then(Component::parse)
+        {
+            fields.extend(card.first("FN").map(|it| ("name".to_owned(), Field::Text(it.text()))));
+        }
+        self.served.insert(served_key(uid, &fields));
+    }
+}
+
+/// Recognizes an exported contact or event, even if its UID is too short to be unique.
+pub(crate) fn served_key(uid: &str, fields: &Fields) -> String {
+    let part = |name: &str| match fields.get(name) {
+        Some(Field::TimestampMicros(micros)) => (micros / 1_000_000).to_string(),
+        other => other.and_then(Field::as_text).unwrap_or_default().trim().to_owned(),
+    };
+    let parts = ["name", "title", "start", "recurrenceId"].map(part);
+    short_hash(parts.iter().map(String::as_str).chain([uid.trim()]))
 }
 
 /// How recent and how complete a copy of an item is. Times are microseconds since 1970.
@@ -35,6 +64,12 @@ pub struct Revision {
     pub(crate) calendar: Option<String>,
     /// Set if the file states `calendar`: the content hash without that field.
     pub(crate) unnamed_hash: Option<ContentHash>,
+    /// The id of its calendar, if an export states one.
+    pub(crate) calendar_id: Option<String>,
+    /// The color of its calendar.
+    pub(crate) color: Option<String>,
+    /// Its [`served_key`], if it has a UID.
+    pub(crate) served: Option<String>,
     /// The `METHOD` of a scheduling message.
     pub(crate) method: Option<String>,
     pub(crate) sequence: Option<i64>,
@@ -60,6 +95,7 @@ impl Revision {
         let bit = |(at, name): (usize, &str)| u8::from(fields.contains_key(name)) << at;
         Self {
             uid: text("uid").filter(|uid| uid.len() >= UNIQUE_ID_BYTES_MIN).map(str::to_owned),
+            served: text("uid").map(|uid| served_key(uid, fields)),
             occurrence: time("recurrenceId"),
             calendar: text("calendar").map(str::to_owned),
             sequence: text("icalendar").and_then(|lines| lines.lines().find_map(sequence)),

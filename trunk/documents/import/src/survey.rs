@@ -289,7 +289,9 @@ impl Surveyor<'_> {
             }
         }
         // One line for a hidden folder, not one for each of its thousand files.
-        let mut hidden = BTreeSet::new();
+        // Maildir++ folders only look hidden.
+        let mut hidden =
+            BTreeSet::from_iter(used.iter().filter_map(|it| crate::maildir::directory(it)));
         for (path, reason) in &import.library.refused {
             // A name with `..` only looks hidden.
             match hidden_part(path).filter(|_| !matches!(reason, Refusal::Path(_))) {

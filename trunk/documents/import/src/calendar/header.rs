@@ -2,12 +2,15 @@
 
 use super::PRODUCT;
 use super::zones::Zones;
-use crate::content_lines::Lines;
+use crate::content_lines::{Line, Lines, escape, folded};
 use crate::names::cut;
 use crate::path::{file_name, folder, stem};
 
 /// A name with this many hexadecimal digits and nothing else is a generated id.
 const GENERATED_DIGITS_MIN: usize = 32;
+
+const COLOR: &str = "X-APPLE-CALENDAR-COLOR";
+const ID: &str = "X-WR-RELCALID";
 
 #[derive(Default)]
 pub(super) struct Header {
@@ -18,6 +21,8 @@ pub(super) struct Header {
     /// `X-WR-TIMEZONE`: the zone of times that state none.
     pub(super) zone: Option<String>,
     pub(super) zones: Zones,
+    pub(super) color: Option<String>,
+    id: Option<String>,
     /// Whether Rhizome wrote it. An export names every calendar but the default one.
     is_export: bool,
 }
@@ -27,7 +32,19 @@ impl Header {
     pub(super) fn read(lines: &mut Lines) -> Self {
         let (mut header, start, mut depth) = (Self::default(), lines.at, 0_usize);
         let losses = std::mem::take(&mut lines.losses);
-        let wanted = ["BEGIN", "END", "X-WR-", "NAME", "METHOD", "PRODID", "UID", "RECURRENCE-ID"];
+        let wanted = [
+            "BEGIN",
+            "END",
+            "X-WR-",
+            "NAME",
+            "METHOD",
+            "PRODID",
+            "UID",
+            "RECURRENCE-ID",
+            COLOR,
+            "COLOR",
+            "X-OUTLOOK-COLOR",
+        ];
         let (mut uid, mut has_several_uids, mut main_events) = (None, false, 0_i64);
         while let Some(line) = lines.next_of(&wanted) {
             let text = || Some(cut(line.text().trim(), 200).to_owned()).filter(|it| !it.is_empty());
@@ -48,6 +65,10 @@ impl Header {
                 _ if depth > 0 => {}
                 ("X-WR-CALNAME" | "NAME", _) => header.name = text(),
                 ("X-WR-TIMEZONE", _) => header.zone = text(),
+                (COLOR | "COLOR" | "X-OUTLOOK-COLOR", color) if is_color(color.trim()) => {
+                    header.color = text();
+                }
+                (ID, _) => header.id = text(),
                 ("METHOD", _) => header.method = text().map(|it| it.to_uppercase()),
                 ("PRODID", product) => header.is_export = product == PRODUCT,
                 _ => {}
@@ -68,6 +89,27 @@ impl Header {
         };
         name_from_path(path, uid).filter(|_| is_named_by_path)
     }
+
+    /// The calendar's id in the pod that exported it. Other programs' ids change between exports.
+    pub(super) fn exported_id(&self) -> Option<&str> {
+        self.id.as_deref().filter(|_| self.is_export)
+    }
+}
+
+/// The text of a [`super::CalendarWriter`] with the calendar's id, and with its color if that is
+/// hexadecimal as in `#FF8800`.
+#[must_use]
+pub fn with_settings(calendar: &str, id: Option<&str>, color: Option<&str>) -> String {
+    let color = color.map(str::trim).filter(|it| is_color(it));
+    let lines = [("PRODID", Some(PRODUCT)), (ID, id), (COLOR, color)];
+    let lines = lines.into_iter().filter_map(|(name, it)| Some(Line::new(name, escape(it?))));
+    let lines = Vec::from_iter(lines);
+    calendar.replacen(&folded(&lines[..1]), &folded(&lines), 1)
+}
+
+fn is_color(text: &str) -> bool {
+    let digits = text.strip_prefix('#').unwrap_or_default();
+    [3, 6, 8].contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 fn is_id(name: &str, uid: &str) -> bool {

@@ -46,7 +46,12 @@ impl CalendarWriter {
         file: &dyn Fn(usize) -> Option<Vec<u8>>,
     ) -> bool {
         let time = |name: &str| time_of(fields, name);
-        if !fields.contains_key("icalendar") && time("start").or(time("due")).is_none() {
+        let may_lack_time =
+            matches!(fields.get("type").and_then(Field::as_text), Some("task" | "journal"));
+        if !may_lack_time
+            && !fields.contains_key("icalendar")
+            && time("start").or(time("due")).is_none()
+        {
             return false;
         }
         let (mut own, nested) = split_nested(restored(fields, "icalendar", file));

@@ -6,7 +6,7 @@ use std::io::Read;
 use encoding_rs::Encoding;
 use quoted_printable::ParseMode;
 
-use super::Line;
+use super::{Line, old_card};
 use crate::item::{ItemError, LossKind};
 use crate::names::cut;
 use crate::records::{FILE_BYTES_MAX, Input};
@@ -32,6 +32,8 @@ pub(crate) struct Lines {
     pub(crate) repairs: usize,
     /// Whether to misread them in the same way.
     is_legacy: bool,
+    /// Whether the current card has version 2.1.
+    is_2_1: bool,
 }
 
 impl Lines {
@@ -54,6 +56,7 @@ impl Lines {
             losses: Vec::new(),
             repairs: 0,
             is_legacy: false,
+            is_2_1: false,
         })
     }
 
@@ -166,6 +169,8 @@ impl Lines {
                 self.at += 1;
             } else if is_unfinished_place(&line) && ends_place(&rest[next..]) {
                 line.extend(b"\\n");
+            } else if self.is_2_1 && !self.is_legacy && old_card::continues(&line, &rest[next..]) {
+                self.repairs += 1;
             } else if !line.is_empty() {
                 break;
             }
@@ -193,6 +198,16 @@ impl Lines {
         Some(decoded.text)
     }
 
+    /// Tracks the version, and escapes the backslashes of vCard 2.1.
+    fn with_literal_backslashes(&mut self, name: &str, value: String) -> String {
+        if matches!(name, "BEGIN" | "VERSION") {
+            self.is_2_1 = value.trim() == "2.1";
+        }
+        let escaped = (self.is_2_1 && !self.is_legacy).then(|| old_card::escaped(&value)).flatten();
+        self.repairs += usize::from(escaped.is_some());
+        escaped.unwrap_or(value)
+    }
+
     fn warn(&mut self, loss: LossKind) {
         if self.losses.len() < 100 && !self.losses.contains(&loss) {
             self.losses.push(loss);
@@ -212,6 +227,7 @@ impl Lines {
             Some("QUOTED-PRINTABLE") => self.text(&unquote(&raw[colon + 1..])?, charset)?,
             _ => self.text(&raw[colon + 1..], charset)?,
         };
+        let value = self.with_literal_backslashes(&line.name, value);
         line.value = match line.name.as_str() {
             "BEGIN" | "END" => value.trim().to_uppercase(),
             _ => unix_lines(if is_free_text(&line) { &value } else { value.trim_end_matches(' ') })

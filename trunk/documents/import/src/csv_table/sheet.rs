@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use calamine::{DataRef, ExcelDateTime, Style};
 
-use super::COLUMNS_MAX;
 use super::workbook::{WORKBOOK_BYTES_MAX, Workbook, damaged};
+use super::{COLUMNS_MAX, code_format};
 use crate::field::Field;
 use crate::item::{ItemError, LossKind, SkipReason};
 use crate::time;
@@ -28,12 +28,22 @@ pub(super) enum CellType {
     Date,
 }
 
+/// Which number formats turn a number into text.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(super) enum Codes {
+    /// Those of postal codes, phone numbers and the like.
+    Displayed,
+    /// Only those such as `00000`, as in earlier releases.
+    ZerosOnly,
+}
+
 /// The type of each cell of a sheet.
 pub(super) struct CellTypes {
     width: usize,
     /// The numbers of the rows that have values, ascending.
     lines: Vec<u64>,
     types: Vec<CellType>,
+    has_formatted_codes: bool,
 }
 
 impl CellType {
@@ -53,6 +63,11 @@ impl CellType {
 }
 
 impl CellTypes {
+    /// Whether [`Codes::ZerosOnly`] would read a cell differently.
+    pub(super) const fn has_formatted_codes(&self) -> bool {
+        self.has_formatted_codes
+    }
+
     pub(super) fn get(&self, line: u64, column: usize) -> Option<CellType> {
         self.types.get(self.lines.binary_search(&line).ok()? * self.width + column).copied()
     }
@@ -61,15 +76,27 @@ impl CellTypes {
 pub(super) fn read(
     workbook: &mut Workbook,
     name: &str,
+    codes: Codes,
     losses: &mut Vec<LossKind>,
 ) -> Result<(String, CellTypes), ItemError> {
     let columns = used_columns(workbook, name, losses)?;
-    let types = CellTypes { width: columns.len(), lines: Vec::new(), types: Vec::new() };
+    let types = CellTypes {
+        width: columns.len(),
+        lines: Vec::new(),
+        types: Vec::new(),
+        has_formatted_codes: false,
+    };
     let mut writer = Writer { text: String::new(), types, row: BTreeMap::new(), bytes: 0 };
     let mut cells = workbook.worksheet_cells_reader(name).map_err(damaged)?;
     while let Some((cell, style)) = cells.next_cell_with_style_id().map_err(damaged)? {
         let (row, column) = cell.get_position();
-        let value = convert(cell.get_value(), cells.styles().get(style));
+        let style = cells.styles().get(style);
+        let mut value = convert(cell.get_value(), style);
+        if let (Codes::Displayed, CellType::Number, Ok(number)) = (codes, value.0, value.1.parse())
+            && let Some(code) = code_format::displayed(number, format_of(style))
+        {
+            (value, writer.types.has_formatted_codes) = ((CellType::Text, code), true);
+        }
         if let (Ok(column), false) = (columns.binary_search(&column), value.1.is_empty()) {
             writer.add(u64::from(row) + 1, column, value)?;
         }
@@ -127,12 +154,16 @@ fn convert(value: &DataRef<'_>, style: Option<&Style>) -> (CellType, String) {
 
 /// A format such as `00000` marks a code, whose leading zeros matter.
 fn number(value: f64, style: Option<&Style>) -> (CellType, String) {
-    let format = style.and_then(|it| it.number_format.as_ref()).map_or("", |it| &it.format_code);
+    let format = format_of(style);
     let is_code = (2..32).contains(&format.len()) && format.bytes().all(|byte| byte == b'0');
     match is_code && value.fract() == 0.0 || !value.is_finite() {
         true => (CellType::Text, format!("{value:0width$}", width = format.len().min(32))),
         false => (CellType::Number, value.to_string()),
     }
+}
+
+fn format_of(style: Option<&Style>) -> &str {
+    style.and_then(|it| it.number_format.as_ref()).map_or("", |it| &it.format_code)
 }
 
 fn date(value: &ExcelDateTime) -> (CellType, String) {

@@ -73,10 +73,11 @@ pub(crate) fn tables(origin: &mut Origin<'_>, path: &str) -> Result<Vec<String>,
 pub(super) fn read(
     origin: &mut Origin<'_>,
     (file, name): (&str, &str),
+    codes: sheet::Codes,
     losses: &mut Vec<LossKind>,
 ) -> Result<(String, CellTypes), ItemError> {
     let workbook = open(origin, file)?;
-    let table = sheet::read(workbook, name, losses)?;
+    let table = sheet::read(workbook, name, codes, losses)?;
     let mut sheets = workbook.sheets_metadata().iter();
     if sheets.any(|sheet| sheet.name == name && sheet.visible != SheetVisible::Visible) {
         losses.push(LossKind::Assumed("a hidden sheet was imported".to_owned()));

@@ -3,7 +3,7 @@
 use serde::de::IgnoredAny;
 use serde_json::Value;
 
-use super::{ELEMENT_BYTES_MAX, lenient, value_length};
+use super::{ELEMENT_BYTES_MAX, exact, lenient, value_length};
 use crate::import::{Draft, Origin};
 use crate::item::{ItemError, LossKind};
 use crate::records::{Record, Records};
@@ -19,6 +19,8 @@ pub struct JsonElements {
     is_array: bool,
     is_nested: bool,
     is_lines: bool,
+    /// Whether long numbers become text, and repeated keys are reported.
+    is_exact: bool,
     /// Bytes that invalid elements may still consume. At zero, an error ends the iteration.
     recovery_bytes: usize,
     /// The offset of the last invalid element, and the number of lines before it.
@@ -53,8 +55,14 @@ impl JsonElements {
             is_array: false,
             is_nested: false,
             is_lines: true,
+            is_exact: false,
             counted: (0, 0),
         }
+    }
+
+    /// For sources of which every value is stored.
+    pub(super) fn exact(self) -> Self {
+        Self { is_exact: true, ..self }
     }
 
     /// Converts each element with `convert`. The first one also reports `losses`.
@@ -63,14 +71,26 @@ impl JsonElements {
         mut losses: Vec<LossKind>,
         convert: impl Fn(&mut Origin<'_>, &Value) -> Result<Draft, ItemError> + 'static,
     ) -> Records<'static> {
-        let convert = std::rc::Rc::new(convert);
+        let (convert, is_exact) = (std::rc::Rc::new(convert), self.is_exact);
         Box::new(self.map(move |element| match element {
             Err(error) => Record::failed(error),
             Ok(text) if text.len() > ELEMENT_BYTES_MAX => Record::too_large(ELEMENT_BYTES_MAX),
             Ok(text) => {
                 let (convert, mut losses) = (convert.clone(), std::mem::take(&mut losses));
                 Record::new(text.len(), move |origin| {
-                    let mut draft = convert(origin, &lenient::parse(&text, &mut losses)?)?;
+                    let quoted = is_exact.then(|| {
+                        losses.extend(exact::repeated_key(&text));
+                        exact::quote_long_numbers(&text, &mut losses)
+                    });
+                    let quoted = quoted.flatten();
+                    let value = lenient::parse(quoted.as_ref().unwrap_or(&text), &mut losses)?;
+                    let mut draft = convert(origin, &value)?;
+                    // Earlier releases rounded these numbers.
+                    let rounded = quoted.and_then(|_| lenient::parse(&text, &mut Vec::new()).ok());
+                    if let Some(old) = rounded.and_then(|value| convert(origin, &value).ok()) {
+                        draft.corrects(&old);
+                        draft.replaces = old.replaces;
+                    }
                     draft.losses.extend(losses);
                     Ok(draft)
                 })

@@ -32,7 +32,7 @@ fn replace_surrogates(mut rest: &str) -> String {
 }
 
 /// The offset of each string and bracket, with its text and the nesting depth after it.
-fn structure(text: &str) -> impl Iterator<Item = (usize, &str, usize)> {
+pub(super) fn structure(text: &str) -> impl Iterator<Item = (usize, &str, usize)> {
     let (mut bytes, mut depth) = (text.bytes().enumerate(), 0_usize);
     std::iter::from_fn(move || {
         let (start, byte) = bytes.find(|(_, byte)| b"\"[]{}".contains(byte))?;

@@ -1,6 +1,6 @@
 //! Mail headers: addresses, labels, flags and the date.
 
-use mail_parser::{Address, HeaderValue, Message, MessageParser};
+use mail_parser::{Addr, Address, HeaderValue, Message, MessageParser};
 
 use crate::field::Field;
 use crate::import::Draft;
@@ -14,6 +14,10 @@ pub(super) type Line = (String, String);
 
 /// Thunderbird's flags `Expunged` and `IMAPDeleted`.
 const DELETED_FLAGS: [(&str, u32); 2] = [("x-mozilla-status", 8), ("x-mozilla-status2", 0x20_0000)];
+
+/// Address fields and their headers.
+const ADDRESSES: [(&str, &str); 5] =
+    [("from", "from"), ("to", "to"), ("cc", "cc"), ("bcc", "bcc"), ("replyTo", "reply-to")];
 
 pub(super) fn unfolded(mail: &Message<'_>) -> Vec<Line> {
     let line = |header: &mail_parser::Header<'_>| {
@@ -45,15 +49,38 @@ pub(super) fn add_fields(mail: &Message<'_>, lines: &[Line], draft: &mut Draft) 
         ("replyTo", mail.reply_to()),
     ] {
         for one in list.into_iter().flat_map(Address::iter) {
-            let parts = [("name", one.name()), ("address", one.address())];
-            draft.push(
-                name,
-                Field::map(parts.into_iter().filter_map(|(key, it)| Some((key, Field::text(it?))))),
-            );
+            draft.push(name, address(one));
         }
     }
     let all: String = lines.iter().flat_map(|(name, value)| [name, ": ", value, "\n"]).collect();
     draft.text("headers", all);
+}
+
+/// Whether an address header occurs twice. [`add_fields`] reads only the last.
+pub(super) fn repeats_addresses(mail: &Message<'_>) -> bool {
+    ADDRESSES.iter().any(|(_, header)| address_lists(mail, header).len() > 1)
+}
+
+/// Sets the fields of repeated headers to all of their distinct addresses.
+pub(super) fn add_repeated_addresses(mail: &Message<'_>, draft: &mut Draft) {
+    for (name, header) in ADDRESSES {
+        let (lists, mut seen) = (address_lists(mail, header), std::collections::BTreeSet::new());
+        if lists.len() > 1 {
+            let all = lists.into_iter().flat_map(Address::iter);
+            let distinct = all.filter(|one| seen.insert((one.name(), one.address())));
+            draft.set(name, Field::List(distinct.map(address).collect()));
+        }
+    }
+}
+
+fn address_lists<'a>(mail: &'a Message<'a>, name: &str) -> Vec<&'a Address<'a>> {
+    let headers = mail.headers().iter().filter(|header| header.name().eq_ignore_ascii_case(name));
+    headers.filter_map(|header| header.value.as_address()).collect()
+}
+
+fn address(one: &Addr<'_>) -> Field {
+    let parts = [("name", one.name()), ("address", one.address())];
+    Field::map(parts.into_iter().filter_map(|(key, it)| Some((key, Field::text(it?)))))
 }
 
 /// Decodes the encoded words of RFC 2047.

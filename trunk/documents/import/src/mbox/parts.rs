@@ -22,6 +22,9 @@ pub(super) struct Parts<'a> {
     /// The charset of the message's text, which 8-bit headers use too.
     declared: Option<&'static Encoding>,
     guessed: std::cell::OnceCell<Option<&'static Encoding>>,
+    /// Whether to repair headers, which earlier releases did not.
+    repairs: bool,
+    has_joined_words: std::cell::Cell<bool>,
 }
 
 /// The part's charset, unless it is one of the defaults that programs declare for any text.
@@ -35,7 +38,12 @@ pub(super) fn media_type(part: &MessagePart<'_>) -> Option<String> {
 }
 
 impl<'a> Parts<'a> {
-    pub(super) fn new(origin: &'a Origin<'a>, mail: &'a Message<'a>, is_mbox: bool) -> Self {
+    pub(super) fn new(
+        origin: &'a Origin<'a>,
+        mail: &'a Message<'a>,
+        is_mbox: bool,
+        repairs: bool,
+    ) -> Self {
         let mut charsets = mail.text_bodies().chain(&mail.parts).filter_map(legacy_charset);
         let declared = charsets.find_map(|label| {
             Encoding::for_label(label.as_bytes()).filter(|it| it.is_ascii_compatible())
@@ -43,7 +51,36 @@ impl<'a> Parts<'a> {
         let raw = &*mail.raw_message;
         let trimmed = raw.strip_suffix(b"\r\n").or(raw.strip_suffix(b"\n"));
         let raw = trimmed.filter(|it| is_mbox && it.ends_with(b"\n")).unwrap_or(raw);
-        Self { origin, mail, raw, declared, guessed: std::cell::OnceCell::new() }
+        Self {
+            origin,
+            mail,
+            raw,
+            declared,
+            guessed: std::cell::OnceCell::new(),
+            repairs,
+            has_joined_words: false.into(),
+        }
+    }
+
+    pub(super) const fn repairs(&self) -> bool {
+        self.repairs
+    }
+
+    /// Whether [`Self::joined_headers`] has changed a header.
+    pub(super) fn has_joined_words(&self) -> bool {
+        self.has_joined_words.get()
+    }
+
+    /// The part's headers with their encoded words joined, if any of them split a character.
+    pub(super) fn joined_headers(
+        &self,
+        part: &MessagePart<'_>,
+        transcoded: Option<&str>,
+    ) -> Option<String> {
+        let raw = || std::str::from_utf8(self.slice(part.offset_header, part.offset_body)).ok();
+        let joined = super::words::joined(transcoded.or_else(raw).filter(|_| self.repairs)?)?;
+        self.has_joined_words.set(true);
+        Some(joined + "\n\n")
     }
 
     /// The part's headers as UTF-8, if they are in another encoding.
@@ -83,6 +120,7 @@ impl<'a> Parts<'a> {
 
     fn attach(&self, part: &MessagePart<'_>, draft: &mut Draft) {
         let transcoded = self.transcoded_headers(part, draft);
+        let transcoded = self.joined_headers(part, transcoded.as_deref()).or(transcoded);
         let transcoded = transcoded.as_ref().and_then(|it| MessageParser::new().parse_headers(it));
         let headers = transcoded.as_ref().and_then(|it| it.parts.first()).unwrap_or(part);
         let (index, media_type) = (draft.attachment_count(), media_type(part));

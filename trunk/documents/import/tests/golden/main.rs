@@ -18,6 +18,7 @@ mod sheets;
 mod support;
 mod tables;
 mod takeout;
+mod values;
 
 use std::collections::BTreeMap;
 use std::io::{Cursor, Write};

@@ -57,6 +57,16 @@ fn each_sheet_is_a_collection_and_cells_keep_their_types() {
 }
 
 #[test]
+fn postal_codes_and_phone_numbers_are_imported_as_displayed() {
+    for (format, expected) in
+        [(r"000\-000", ["001-234", "098-765"]), (r"\(0#\)\ ###", ["(01) 234", "(98) 765"])]
+    {
+        let run = edited("shop.xlsx", &[("\"00000\"", &format!("\"{format}\""))]);
+        assert_eq!(run.column("zip"), json!([expected[0], expected[1], null]));
+    }
+}
+
+#[test]
 fn table_options_apply_to_sheets() {
     let run = |options| Run::with(&*case("people.xlsx"), Csv, options, &Earlier::default());
     let column_types = [("age".to_owned(), ColumnType::Text)].into();
