@@ -159,12 +159,13 @@ async fn every_format_is_detected_previewed_imported_exported_and_undone() {
     assert!(
         tar.args(["czf", "out.tgz", "out"]).current_dir(world.dir()).status().unwrap().success()
     );
-    check(&["import", "takeout", &at("out.tgz")], "0 imported, 0 updated, 8 already there");
+    // The card without a UID has gained one, and is skipped as a known contact.
+    check(&["import", "takeout", &at("out.tgz")], "0 imported, 0 updated, 7 already there");
     for (kind, count) in kinds {
         check(&["import", "undo", kind, "--yes"], &format!("undone: {count} document"));
     }
     check(&["import", "takeout", &at("out.tgz"), "--batch", "all"], "8 imported");
-    check(&["import", "contacts", &sample("contacts")], "0 updated, 2 already there");
+    check(&["import", "contacts", &sample("contacts")], "0 imported, 0 updated, 1 already there");
     check(&["import", "undo", "all", "--yes"], "8 documents removed");
 }
 

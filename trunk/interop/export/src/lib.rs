@@ -252,13 +252,12 @@ async fn write(
         {
             let (app, path) = (&document.app, &document.path);
             let may_be_row = !notes.origins.is_note(app, path) && !notes.origins.is_record(path);
-            if !(may_be_row && tables.write(target, &document)?) {
+            let is_row = may_be_row && tables.write(target, &document)?;
+            let format = notes.origins.format(app, path).filter(|_| !is_row);
+            if !is_row {
                 notes.write(target, &document, files, &mut done).await?;
-                let format = notes.origins.format(app, path);
-                if let Some(format) = format.or_else(|| records::native_format(&document)) {
-                    records.add(format, &document, (target, &notes.attachments), &mut done)?;
-                }
             }
+            records.add(document, format, is_row)?;
             at += 1;
             progress.set(at, Some(done.documents), 0);
             // Ctrl-C is heard between two documents.
@@ -267,7 +266,8 @@ async fn write(
     }
     tables.warn_of_unfit(observer);
     done.tables = tables.finish()?;
-    records.write(target)?;
+    records.sort_calendars(client).await;
+    records.write((target, &notes.attachments), observer, &mut done)?;
     notes.attachments.write(target)?;
     drop(progress);
     done.renamed = std::mem::take(&mut target.renamed);

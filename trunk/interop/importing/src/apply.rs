@@ -104,6 +104,7 @@ fn write_items(
         }
     }
     super::layout::record(job, &writing.row, &plan)?;
+    super::calendars::record(job, &writing.row, &plan)?;
     let deleted = writing.delete_surplus(&*source, &plan)?;
     writing.finish(total > 0)?;
     let may_be_stale = |it: &PlannedItem| {

@@ -18,11 +18,17 @@ pub fn read(job: &Job, ledger: &Ledger) -> Result<Existing, ApiError> {
         walk.each(|path, record| {
             let fields = record.value.unwrap_or_default();
             let uid = ledger::text(&fields, "uid");
-            if uid.is_some() && ledger.contains(&path) {
+            // An export also uses the id if another document has the same UID.
+            existing.add_served(path.id(), &fields);
+            if let Some(uid) = uid.filter(|_| ledger.contains(&path)) {
+                existing
+                    .imported_contacts
+                    .extend((format == Importer::Contacts).then(|| uid.to_owned()));
                 return true;
             }
             // DAV serves a document without a UID under its id.
             let uid = uid.unwrap_or(path.id());
+            existing.add_served(uid, &fields);
             if format == Importer::Contacts {
                 existing.other_contacts.insert(uid.trim().to_owned());
             } else {

@@ -7,6 +7,7 @@
 
 mod apply;
 mod attachments;
+mod calendars;
 mod existing;
 mod folder;
 mod layout;

@@ -64,6 +64,7 @@ pub fn undo(
     }
     if !request.dry_run {
         super::layout::delete_from(identity, &row, 0)?;
+        super::calendars::delete(identity, &row)?;
     }
     let document: DocPath = row.document()?;
     let done = BatchRow { undone: true, finished: true, ..row };

@@ -3,7 +3,10 @@
 use super::{Account, BOOK, CARD, CHOIR, SERIES, ZOE, card_with_photo, documents, photo};
 use crate::spaces::run;
 use crate::support::{Node, World, lone_laptop};
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use tokio::task::block_in_place;
 
 fn import(world: &World, pod: &Node, name: &str, text: &str) -> Json {
     let path = world.dir().join(name);
@@ -79,4 +82,97 @@ async fn what_a_client_created_is_exported_and_is_not_imported_twice() {
     import(&world, &pod, "moved.ics", &message("REQUEST", moved));
     dav.receives(CHOIR, &["SUMMARY:Moved"]).await;
     assert!(documents(&pod, "events").iter().all(|it| it["fields"]["calendar"] == "Family"));
+}
+
+/// Exports the pod, and returns the export's folder.
+fn export(world: &World, pod: &Node) -> PathBuf {
+    let out = world.dir().join("exported");
+    run(pod, &format!("export {}", out.display()));
+    out
+}
+
+fn read(path: &Path) -> String {
+    std::fs::read_to_string(path).unwrap().replace("\r\n ", "")
+}
+
+fn uids(text: &str) -> BTreeSet<String> {
+    text.lines().filter_map(|line| line.strip_prefix("UID:")).map(str::to_owned).collect()
+}
+
+fn served_uids(dav: &Account, collection: &str) -> BTreeSet<String> {
+    let hrefs = dav.sync(collection, "").texts("href");
+    hrefs.iter().flat_map(|href| uids(&dav.get(href).body.replace("\r\n ", ""))).collect()
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_record_is_exported_with_the_uid_that_dav_serves() {
+    let world = World::new();
+    let pod = lone_laptop(&world).await;
+    let dav = Account::add(&pod, "--contacts --calendars");
+    let card = |lines: &str| format!("BEGIN:VCARD\nVERSION:3.0\n{lines}\nEND:VCARD\n");
+    let cards = ["FN:Bob", "FN:Kim\nUID:1", "FN:Lee\nUID:1"].map(card).concat();
+    import(&world, &pod, "phone.vcf", &cards);
+    let start = json!({ "$timestamp": "2027-03-05T09:00:00Z" });
+    let lines = [
+        ("contacts/bo", json!({ "name": "Bo" })),
+        ("contacts/vet", json!({ "organization": ["Vet"] })),
+        ("events/dentist", json!({ "title": "Dentist", "start": start, "end": start })),
+        ("events/milk", json!({ "title": "Milk", "type": "task" })),
+        ("events/someday", json!({ "title": "Someday" })),
+        ("bookmarks/soup", json!({ "title": "Soup", "url": "https://example.org/soup" })),
+    ];
+    let lines =
+        lines.map(|(path, fields)| format!("{}\n", json!({ "path": path, "fields": fields })));
+    let file = world.dir().join("lines.jsonl");
+    std::fs::write(&file, lines.concat()).unwrap();
+    run(&pod, &format!("data import {}", file.display()));
+
+    let out = world.dir().join("exported");
+    let output =
+        block_in_place(|| pod.command(&["export", out.to_str().unwrap()]).output().unwrap());
+    let warnings = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success() && warnings.contains("`events/someday`"), "{warnings}");
+    assert!(read(&out.join("bookmarks/bookmarks.html")).contains("https://example.org/soup"));
+    for (file, collection, url, count) in [
+        ("contacts/contacts.vcf", "contacts", BOOK, 5),
+        ("calendars/events.ics", "events", "/dav/calendars/default/", 2),
+    ] {
+        let exported = uids(&read(&out.join(file)));
+        assert_eq!((exported.len(), &exported), (count, &served_uids(&dav, url)));
+        let before = documents(&pod, collection).len();
+        run(&pod, &format!("import auto {}", out.join(file).display()));
+        assert_eq!(documents(&pod, collection).len(), before, "{file} was imported twice");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn calendars_of_one_name_and_their_colors_survive_an_export() {
+    let world = World::new();
+    let pod = lone_laptop(&world).await;
+    let dav = Account::add(&pod, "--calendars");
+    let calendars = [("mine", "#FF0000FF"), ("yours", "#0000FFFF")];
+    for (id, color) in calendars {
+        let color =
+            format!("<calendar-color xmlns='http://apple.com/ns/ical/'>{color}</calendar-color>");
+        let settings = format!("<set><prop><displayname>Family</displayname>{color}</prop></set>");
+        dav.xml("MKCALENDAR", &format!("/dav/calendars/{id}/"), "c:mkcalendar", &settings).is(201);
+        dav.put(&format!("/dav/calendars/{id}/choir.ics"), SERIES).is(201);
+    }
+    let out = export(&world, &pod).join("calendars");
+    assert_eq!(std::fs::read_dir(&out).unwrap().count(), 2);
+    assert_eq!(run(&pod, &format!("import auto {}", out.display()))["imported"], 0);
+
+    let other_world = World::new();
+    let other = lone_laptop(&other_world).await;
+    let report = run(&other, &format!("import auto {}", out.display()));
+    let dav = Account::add(&other, "--calendars");
+    for (id, color) in calendars {
+        let url = format!("/dav/calendars/{id}/");
+        let [href] = &dav.sync(&url, "").texts("href")[..] else { panic!("{id} has one series") };
+        dav.get(href).has("SUMMARY:Choir").has("SUMMARY:Concert");
+        let stored = run(&other, &format!("data get calendars/{id}"))["document"]["fields"].take();
+        assert_eq!(stored, json!({ "name": "Family", "color": color }));
+    }
+    run(&other, &format!("import undo {}", report["batch"].as_str().unwrap()));
+    assert_eq!(["events", "calendars"].map(|it| documents(&other, it).len()), [0, 0]);
 }

@@ -3,10 +3,9 @@
 
 use super::digest;
 use super::failure::Result;
-use super::resource::{
-    CALENDAR, CALENDAR_ID, Document, HREF, Resource, StoredCalendar, Version, recurrence_id,
-};
+use super::resource::{CALENDAR, Document, HREF, Resource, StoredCalendar, Version};
 use super::target::{Kind, Location, is_segment};
+use rhizome_import::served;
 use rhizome_schema::DocPath;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -114,20 +113,11 @@ impl Catalog {
         self.claims.keys().map(|at| at.collection.as_str()).chain(stored).collect()
     }
 
-    /// Splits the documents of a UID. An imported exception, such as one from an invitation, joins
-    /// its series in another calendar.
     fn by_collection(&self, documents: Vec<Document>) -> BTreeMap<String, Vec<Document>> {
-        let collection = |it: &Document| it.collection(self.kind, &self.calendars);
-        let series = documents.iter().filter(|it| recurrence_id(&it.fields).is_none());
-        let with_series = BTreeSet::from_iter(series.map(collection));
-        let mut split = BTreeMap::<String, Vec<Document>>::new();
-        for document in documents {
-            let own = collection(&document);
-            let is_stray = document.text(CALENDAR_ID).is_none() && !with_series.contains(&own);
-            let id = with_series.first().filter(|_| is_stray).cloned().unwrap_or(own);
-            split.entry(id).or_default().push(document);
+        match self.kind {
+            Kind::Contacts => BTreeMap::from([(served::DEFAULT.to_owned(), documents)]),
+            Kind::Events => served::by_calendar(documents, &self.calendars),
         }
-        split
     }
 
     fn edit(
@@ -157,18 +147,9 @@ fn located(wanted: &Location, all: &[Arc<Entry>]) -> impl Iterator<Item = (Locat
     })
 }
 
-/// Unrelated imported items can share a UID such as `1`. A resource has one document per
-/// occurrence, so each further document becomes its own resource, with its id as the UID.
-fn resources(kind: Kind, uid: &str, mut documents: Vec<Document>) -> Vec<Resource> {
-    documents.sort_by_cached_key(|it| {
-        (it.path.id() != uid, it.text(HREF).is_none(), it.path.id().to_owned())
-    });
-    let mut seen = BTreeSet::new();
-    let (own, others): (Vec<_>, Vec<_>) = documents
-        .into_iter()
-        .partition(|it| seen.insert(kind.pick(None, recurrence_id(&it.fields))));
-    let others = others.iter().map(|it| Resource::new(kind, it.path.id(), vec![it.clone()]));
-    [Resource::new(kind, uid, own)].into_iter().chain(others).collect()
+fn resources(kind: Kind, uid: &str, documents: Vec<Document>) -> Vec<Resource> {
+    let all = served::resources(uid, documents, kind.pick(false, true));
+    all.into_iter().map(|(uid, documents)| Resource::new(kind, &uid, documents)).collect()
 }
 
 fn claim(collection: &str, resource: &Resource) -> Option<(Location, Arc<Entry>)> {

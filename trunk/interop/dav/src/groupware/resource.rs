@@ -3,13 +3,15 @@
 use super::digest;
 use super::failure::Result;
 use super::layout::Delta;
-use super::target::{DEFAULT, Kind, is_segment};
+use super::target::{DEFAULT, Kind};
+use rhizome_import::served::{self, Served};
 use rhizome_import::{CalendarWriter, Field, vcard_text};
 use rhizome_lines::{import_fields, original};
 use rhizome_schema::{BlobRef, DocPath, Fields, Value};
 use std::sync::Arc;
 
 pub(super) use original::{CALENDAR, CALENDAR_ID, HREF, LAYOUT, ORIGINAL, PLACEMENT};
+pub(super) use served::{StoredCalendar, text};
 
 /// The texts that are attachments when they are very long.
 pub(super) const LONG_TEXTS: [&str; 4] = ["vcard", "note", "icalendar", "description"];
@@ -34,14 +36,6 @@ pub(super) struct Resource {
     pub documents: Vec<Document>,
 }
 
-/// A document of `calendars`. Of several with one name, the oldest gets the events that name it.
-#[derive(Clone, Eq, Ord, PartialEq, PartialOrd)]
-pub(super) struct StoredCalendar {
-    pub created_ms: u64,
-    pub id: String,
-    pub name: String,
-}
-
 /// What a listing says about a resource's content.
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) struct Version {
@@ -58,21 +52,22 @@ impl Document {
 
     /// A document from the console has no UID, and uses its id.
     pub fn uid(&self) -> &str {
-        self.text("uid").unwrap_or(self.path.id()).trim()
+        self.wanted_uid()
     }
 
     /// The id of its address book or calendar.
     pub fn collection(&self, kind: Kind, calendars: &[StoredCalendar]) -> String {
-        match (kind, self.text(CALENDAR_ID).filter(|id| is_segment(id)), self.text(CALENDAR)) {
-            (Kind::Events, Some(id), _) => id.to_owned(),
-            (Kind::Events, None, Some(name)) => {
-                let derived = digest(name);
-                let own = calendars.iter().find(|it| it.id == derived);
-                let found = own.or_else(|| calendars.iter().find(|it| it.name == name));
-                found.map_or(derived, |it| it.id.clone())
-            }
-            _ => DEFAULT.to_owned(),
-        }
+        kind.pick(DEFAULT.to_owned(), served::calendar_id(&self.fields, calendars))
+    }
+}
+
+impl Served for Document {
+    fn id(&self) -> &str {
+        self.path.id()
+    }
+
+    fn fields(&self) -> &Fields {
+        &self.fields
     }
 }
 
@@ -202,14 +197,6 @@ impl Resource {
             }
         }
         Ok(is_event.then(|| calendar.finish(None)))
-    }
-}
-
-/// A text field that is not blank.
-pub(super) fn text<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
-    match fields.get(name)? {
-        Value::Text(text) if !text.trim().is_empty() => Some(text),
-        _ => None,
     }
 }
 

@@ -4,11 +4,7 @@ use crate::Session;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use rhizome_node::Identity;
 
-/// The id of the address book, and of the calendar for events that name none.
-pub(super) const DEFAULT: &str = "default";
-
-/// Clients name resources after UIDs, and Exchange's have several hundred bytes.
-const SEGMENT_BYTES_MAX: usize = 1_000;
+pub(super) use rhizome_import::served::{DEFAULT, is_segment};
 
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
@@ -124,11 +120,4 @@ impl Target {
             Self::Object(kind, location) => location.href(*kind, realm),
         }
     }
-}
-
-/// Whether `text` can name a collection or resource.
-pub(super) fn is_segment(text: &str) -> bool {
-    !["", ".", ".."].contains(&text)
-        && text.len() <= SEGMENT_BYTES_MAX
-        && !text.contains(char::is_control)
 }
