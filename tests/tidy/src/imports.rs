@@ -200,6 +200,8 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/interop/mcp",
         &[
+            "trunk/documents/import",
+            "trunk/interop/dav",
             "trunk/documents/lines",
             "root/store",
             "trunk/documents/schema",

@@ -30,6 +30,7 @@ mod target;
 mod tests;
 pub(crate) mod xml;
 
+pub use occurrences::agenda::{AgendaEntry, agenda};
 pub use request::fuzz_request;
 pub(crate) use store::State;
 

@@ -1,16 +1,23 @@
 //! A Model Context Protocol server over the app API.
 //!
 //! It is an ordinary app with a token. The pod enforces the grant and writes the audit log; this
-//! crate only translates tool calls and bounds their results.
+//! crate translates tool calls, completes records for other programs, and bounds the results.
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns the token file and sockets")]
 
 mod access;
+mod complete;
 mod connection;
 mod field_types;
+mod framing;
 mod output;
+mod phones;
+mod picture;
 mod records;
+mod series;
 mod server;
+mod stdio;
 mod tools;
+mod zone;
 
 pub use server::serve;
 

@@ -1,7 +1,8 @@
 //! The MCP handler on standard input and output.
 
 use crate::access::Authorizer;
-use crate::{Config, output, tools};
+use crate::{Config, output, stdio, tools};
+use data_encoding::BASE64;
 use futures_util::future::BoxFuture;
 use rhizome_api::{ApiError, Problem};
 use rmcp::model::{
@@ -31,11 +32,18 @@ struct Server {
 pub fn serve(config: Config) -> BoxFuture<'static, Result<(), ApiError>> {
     Box::pin(async move {
         let server = Server { authorizer: Arc::new(Authorizer::new(config)?), tools: tools::all() };
-        let running = server.serve(rmcp::transport::stdio()).await.map_err(|error| {
-            ApiError::new(Problem::USAGE, "the MCP handshake failed").caused_by(&error)
-        })?;
-        let ended = running.waiting().await;
-        ended.map(drop).map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))
+        let (transport, responses) = stdio::open();
+        let ended = match server.serve(transport).await {
+            Ok(running) => {
+                running.waiting().await.map_err(|it| ApiError::from_error(Problem::INTERNAL, &it))
+            }
+            Err(error) => {
+                Err(ApiError::new(Problem::USAGE, "the MCP handshake failed").caused_by(&error))
+            }
+        };
+        // A client that has gone needs no responses.
+        drop(responses.await);
+        ended.map(drop)
     })
 }
 
@@ -65,7 +73,12 @@ impl ServerHandler for Server {
         let tool = tool.ok_or_else(|| ErrorData::invalid_params("unknown tool", None))?;
         let arguments = request.arguments.unwrap_or_default().into();
         let result = match (tool.call)(Arc::clone(&self.authorizer), arguments).await {
-            Ok(value) => CallToolResult::success(vec![ContentBlock::text(value.to_string())]),
+            Ok(tools::Reply { json, picture }) => {
+                let image =
+                    picture.map(|it| ContentBlock::image(BASE64.encode(&it.bytes), it.media_type));
+                let text = ContentBlock::text(json.to_string());
+                CallToolResult::success([text].into_iter().chain(image).collect())
+            }
             Err(error) => CallToolResult::error(vec![ContentBlock::text(output::error(&error))]),
         };
         Ok(result.into())

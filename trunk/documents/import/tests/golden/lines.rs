@@ -26,7 +26,8 @@ fn written(text: &str, changes: &Value) -> String {
 
 #[test]
 fn untouched_lines_of_a_card_keep_their_bytes() {
-    let lines = "X-ABShowAs:COMPANY\nTEL;TYPE=Büro:1\ntel;type=cell;type=pref:2\nX-FOO_BAR;x_y=1:a \n\
+    let lines = "X-ABShowAs:COMPANY\nTEL;TYPE=Büro:1\ntel;type=cell;type=pref:2\n\
+        X-FOO_BAR;x_y=1:a \n\
         item1.URL;TYPE=\"home\":http://a\nitem1.X-ABLabel:Shop\nREV:yesterday\nno colon\nÄ:1";
     let fields = &read_vcard(card(lines).as_bytes(), "").unwrap().items[0].fields;
     let text = vcard_text(&edited(fields, &json!({"note": "new"})), &|_| None).unwrap();

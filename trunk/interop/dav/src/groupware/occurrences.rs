@@ -3,6 +3,7 @@
 //! `calcard` only evaluates rules, on a clock without a zone. Its own expansion ignores custom zone
 //! definitions, and doubles an occurrence whose exception has another `SEQUENCE`.
 
+pub(super) mod agenda;
 pub(super) mod alarms;
 
 use super::xml::Element;

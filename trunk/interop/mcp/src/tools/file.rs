@@ -1,21 +1,29 @@
 //! The tool that reads attachments, and the files of granted folders.
 
-use super::{Outcome, Tool, invalid, own_app};
+use super::{Outcome, Reply, Tool, invalid, own_app};
 use crate::access::Authorizer;
 use crate::connection::{Connection, malformed};
 use crate::output::{self, FILE_PAGE_BYTES};
+use crate::picture;
 use data_encoding::BASE64;
 use rhizome_api::file::AttachmentRequest;
 use rhizome_api::files::{Entry, Kind, ListRequest, ReadRequest, StatRequest};
 use rhizome_api::{FileRead, FilesList, FilesRead, FilesStat};
+use rhizome_home::blocking::block_in_place;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::json;
 use std::sync::Arc;
 
-/// Reads a document's attachment, or a file or directory of a folder from `list_collections`. Each
-/// page is `text`, or `base64` if it is not UTF-8. PDFs and images are not converted. The Markdown
-/// files of a notes folder are documents in `notes`: use `get` for them.
+const REQUEST_BYTES_MAX: usize = 1 << 20;
+
+/// The size limit of a DAV resource.
+const TEXT_BYTES_MAX: usize = 10 << 20;
+
+/// Reads a document's attachment, or a file or directory of a folder from `list_collections`. A
+/// JPEG, PNG, WebP or GIF picture comes as an image. Other files come as pages of `text`, or of
+/// `base64` if they are not UTF-8; PDFs are not converted. The Markdown files of a notes folder are
+/// documents in `notes`: use `get` for them.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct ReadFile {
@@ -32,6 +40,9 @@ pub(super) struct ReadFile {
     offset: u64,
     /// The `next_after` of the previous page of a directory.
     after: Option<String>,
+    /// Return the exact bytes of a picture as pages, instead of an image.
+    #[serde(default)]
+    raw: bool,
 }
 
 enum Source {
@@ -39,9 +50,9 @@ enum Source {
     Version(ReadRequest),
 }
 
-impl Tool for ReadFile {
-    async fn run(self, authorizer: Arc<Authorizer>) -> Outcome {
-        let Self { path, attachment, folder, space, offset, after } = self;
+impl Tool<Reply> for ReadFile {
+    async fn run(self, authorizer: Arc<Authorizer>) -> Outcome<Reply> {
+        let Self { path, attachment, folder, space, offset, after, raw } = self;
         let mut pod = authorizer.connect(space).await?;
         let source = match (attachment, folder) {
             (Some(pointer), None) if crate::records::is_raw_copy(&path, &pointer) => {
@@ -56,21 +67,49 @@ impl Tool for ReadFile {
                 let Entry { kind, path, version, .. } = pod.call::<FilesStat>(stat).await?;
                 if kind == Kind::Directory {
                     let request = ListRequest { folder, path, after, ..ListRequest::default() };
-                    return list(&mut pod, request).await;
+                    return list(&mut pod, request).await.map(Reply::from);
                 }
                 Source::Version(ReadRequest { folder, version, ..ReadRequest::default() })
             }
             _ => return Err(invalid("pass either `attachment` or `folder`")),
         };
-        read(&mut pod, &source, offset).await
+        let (mut bytes, next) = read(&mut pod, &source, Some(offset), FILE_PAGE_BYTES).await?;
+        let mut json = output::file_page(&bytes, offset, next.is_some());
+        if raw || offset > 0 || picture::format(&bytes).is_none() {
+            return Ok(json.into());
+        }
+        let (rest, next) = read(&mut pod, &source, next, picture::FILE_BYTES_MAX).await?;
+        bytes.extend(rest);
+        let size = bytes.len();
+        let picture = next.is_none().then(|| block_in_place(|| picture::prepare(bytes))).flatten();
+        if let Some(picture) = &picture {
+            json = json!({ "image": picture.media_type, "bytes": size, "next_offset": null });
+        }
+        Ok(Reply { json, picture })
     }
 }
 
-/// Fills a page. A response ends at a block boundary, which may be inside a character.
-async fn read(pod: &mut Connection, source: &Source, start: u64) -> Outcome {
-    let (mut bytes, mut next) = (Vec::new(), Some(start));
-    while let Some(offset) = next.filter(|_| bytes.len() < FILE_PAGE_BYTES) {
-        let length = Some((FILE_PAGE_BYTES - bytes.len()) as u64);
+/// A long text that is stored as an attachment.
+pub(super) async fn text(pod: &mut Connection, path: &str, pointer: &str) -> Outcome<String> {
+    let (app, path, pointer) = (own_app(), path.to_owned(), pointer.to_owned());
+    let source = Source::Attachment(AttachmentRequest { app, path, pointer, ..Default::default() });
+    match read(pod, &source, Some(0), TEXT_BYTES_MAX).await? {
+        (bytes, None) => Ok(String::from_utf8_lossy(&bytes).into_owned()),
+        _ => Err(invalid("the text is too long")),
+    }
+}
+
+/// Reads up to `bytes_max` from the offset `next`, and returns the offset after them unless the
+/// file ends. A response ends at a block boundary, which may be inside a character.
+async fn read(
+    pod: &mut Connection,
+    source: &Source,
+    mut next: Option<u64>,
+    bytes_max: usize,
+) -> Outcome<(Vec<u8>, Option<u64>)> {
+    let mut bytes = Vec::new();
+    while let Some(offset) = next.filter(|_| bytes.len() < bytes_max) {
+        let length = Some((bytes_max - bytes.len()).min(REQUEST_BYTES_MAX) as u64);
         let range = match source {
             Source::Attachment(whole) => {
                 pod.call::<FileRead>(AttachmentRequest { offset, length, ..whole.clone() }).await?
@@ -82,7 +121,7 @@ async fn read(pod: &mut Connection, source: &Source, start: u64) -> Outcome {
         bytes.extend(BASE64.decode(range.data.as_bytes()).map_err(|error| malformed(&error))?);
         next = range.next;
     }
-    Ok(output::file_page(&bytes, start, next.is_some()))
+    Ok((bytes, next))
 }
 
 async fn list(pod: &mut Connection, request: ListRequest) -> Outcome {

@@ -3,8 +3,11 @@
 use super::{Outcome, Tool, invalid, own_app};
 use crate::access::Authorizer;
 use crate::connection::Connection;
+use crate::phones::PhoneQuery;
 use crate::{field_types, output};
-use rhizome_api::data::{CompareOp, Document, Filter, GetRequest, OrderBy, QueryRequest};
+use rhizome_api::data::{
+    CompareOp, Direction, Document, Filter, GetRequest, OrderBy, QueryRequest,
+};
 use rhizome_api::search::{Hit, SearchRequest};
 use rhizome_api::select::{Condition, Cursor, Selection};
 use rhizome_api::{ApiError, DataGet, DataQuery, DataSearchRanked, Problem};
@@ -29,7 +32,8 @@ const ID: &str = "__name__";
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Search {
-    /// Words that must all match. Supports `"a phrase"`, `tag:name` and `-excluded`.
+    /// Words that must all match. Supports `"a phrase"`, `tag:name` and `-excluded`. A phone
+    /// number finds its contact in any notation.
     query: String,
     /// Search only this collection.
     collection: Option<String>,
@@ -59,7 +63,7 @@ pub(super) struct Get {
 }
 
 /// Lists, filters and sorts the documents of a collection. Use `get` for a `$truncated` value, and
-/// for the current version of a note that was shared by itself. Recurring events are not expanded.
+/// for the current version of a note that was shared by itself. Use `agenda` for events by date.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Query {
@@ -81,16 +85,18 @@ pub(super) struct Query {
 
 impl Tool for Search {
     async fn run(self, authorizer: Arc<Authorizer>) -> Outcome {
+        let limit = page_size(self.limit)?;
+        let mut pod = authorizer.connect(self.space.clone()).await?;
+        let by_phone = self.by_phone(&authorizer, &mut pod).await?;
         let request = SearchRequest {
             app: own_app(),
             collection: None,
             collections: self.collection.into_iter().collect(),
             words: self.query,
-            limit: Some(page_size(self.limit)?),
-            offset: Some(self.offset),
+            limit: Some(limit),
+            offset: Some(self.offset.saturating_sub(by_phone.len() as u64)),
             ranked: true,
         };
-        let mut pod = authorizer.connect(self.space).await?;
         let answer = pod.call::<DataSearchRanked>(request).await?;
         let show = |hit: &Hit| {
             // A bound document of another space is reached by its path alone.
@@ -99,15 +105,56 @@ impl Tool for Search {
             let excerpt = output::prefix(&hit.excerpt, EXCERPT_BYTES_MAX);
             json!({ "path": hit.path, "space": space, "title": title, "excerpt": excerpt })
         };
-        let results = output::fitting(answer.documents.iter().map(show));
-        let end = self.offset.saturating_add(results.len() as u64);
+        // Offsets count the contacts that the index finds again, but results omit them.
+        let is_repeated = |hit: &Value| {
+            by_phone.iter().any(|it| it["path"] == hit["path"] && it["space"] == hit["space"])
+        };
+        let ranked = answer
+            .documents
+            .iter()
+            .map(show)
+            .map(|it| if is_repeated(&it) { Value::Null } else { it });
+        let all = by_phone.iter().skip(self.offset as usize).cloned().chain(ranked);
+        let mut results = output::fitting(all.take(limit as usize));
+        let (count, found) = (results.len() as u64, answer.found + by_phone.len() as u64);
+        results.retain(|it| !it.is_null());
+        let end = self.offset.saturating_add(count);
         Ok(json!({
             "results": results,
-            "total": answer.found,
+            "total": found.saturating_sub(count - results.len() as u64),
             "approximate": answer.approximate,
             "unavailable_spaces": answer.unavailable,
-            "next_offset": (!results.is_empty() && end < answer.found).then_some(end),
+            "next_offset": (count > 0 && end < found).then_some(end),
         }))
+    }
+}
+
+impl Search {
+    /// The contacts that have the query as a phone number.
+    async fn by_phone(&self, authorizer: &Authorizer, pod: &mut Connection) -> Outcome<Vec<Value>> {
+        let (grant, mut results) = (pod.grant().clone(), Vec::new());
+        let contacts = format!("/{}/contacts", rhizome_request::DEFAULT_APP);
+        let is_wanted = self.collection.as_ref().is_none_or(|it| it == "contacts")
+            && grant.access.read.iter().chain(&grant.access.write).any(|it| *it == contacts);
+        let Some(number) = PhoneQuery::parse(&self.query).filter(|_| is_wanted) else {
+            return Ok(results);
+        };
+        let mut add = |space: Option<&str>, it: Document| {
+            let name = it.fields["name"].as_str().map(|it| output::prefix(it, EXCERPT_BYTES_MAX));
+            results.extend(number.find(&it.fields).map(|found| {
+                let excerpt = output::prefix(found, EXCERPT_BYTES_MAX);
+                json!({ "path": it.path, "space": space, "title": name, "excerpt": excerpt })
+            }));
+        };
+        let own = pod.space().map(str::to_owned);
+        each(pod, "contacts", &[], |it| add(own.as_deref(), it)).await?;
+        let spaces = if own.is_none() { &grant.spaces[..] } else { &[] };
+        for space in spaces {
+            let mut pod = authorizer.connect(Some(space.clone())).await?;
+            // The ranked search reports a space that is unavailable.
+            drop(each(&mut pod, "contacts", &[], |it| add(Some(space), it)).await);
+        }
+        Ok(results)
     }
 }
 
@@ -157,6 +204,39 @@ impl Tool for Query {
 pub(super) async fn get(pod: &mut Connection, path: &str) -> Result<Document, ApiError> {
     let request = GetRequest { app: own_app(), path: path.to_owned(), ..GetRequest::default() };
     Ok(pod.call::<DataGet>(request).await?.document)
+}
+
+/// Like [`get`], for a document that may not exist.
+pub(super) async fn find(pod: &mut Connection, path: &str) -> Outcome<Option<Document>> {
+    match get(pod, path).await {
+        Err(error) if error.id == Problem::NOT_FOUND.id => Ok(None),
+        found => found.map(Some),
+    }
+}
+
+/// Visits all matching documents, in pages that the audit log names completely.
+pub(super) async fn each(
+    pod: &mut Connection,
+    collection: &str,
+    filters: &[Filter],
+    mut visit: impl FnMut(Document) + Send,
+) -> Outcome<()> {
+    let mut selection = Selection {
+        conditions: filters.iter().cloned().map(Condition::Is).collect(),
+        order: vec![OrderBy { field: ID.to_owned(), dir: Direction::Ascending }],
+        limit: Some(LIMIT_MAX),
+        ..Selection::default()
+    };
+    loop {
+        let page = query(pod, collection, selection.clone()).await?;
+        let last = page.last().filter(|_| page.len() as u64 == LIMIT_MAX);
+        selection.start =
+            last.map(|it| Cursor { values: vec![it.path.clone().into()], inclusive: false });
+        page.into_iter().for_each(&mut visit);
+        if selection.start.is_none() {
+            return Ok(());
+        }
+    }
 }
 
 async fn query(
