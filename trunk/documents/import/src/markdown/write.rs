@@ -148,7 +148,7 @@ fn task(item: &Field) -> String {
         other => (other.to_json().to_string(), false),
     };
     let mark = if checked { 'x' } else { ' ' };
-    format!("- [{mark}] {}", text.replace('\n', "\n  "))
+    format!("- [{mark}] {}", super::plain::escaped(&text).replace('\n', "\n  "))
 }
 
 /// Shows a picture, a sound or a film, and links to anything else.

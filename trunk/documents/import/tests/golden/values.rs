@@ -1,7 +1,7 @@
 //! Values that an import must not change.
 
 use rhizome_import::Importer::{Calendar, Contacts, Json, Keep, Mbox, Notion};
-use rhizome_import::{Earlier, MemorySource, Options, detect};
+use rhizome_import::{Earlier, MemorySource, Options, detect, note_text};
 use serde_json::json;
 
 use crate::support::{Run, case, case_bytes, file, known};
@@ -12,6 +12,9 @@ fn keep_text_is_not_markdown() {
     let run = Run::new(&file("a.json", note.to_string()), Keep);
     assert_eq!(run.column("body"), json!(["2\\*3\\*4\n\\# of guests"]));
     assert_eq!(run.column("title"), json!(["2*3*4"]));
+    let list = json!({ "listContent": [{ "text": "2*3*4" }], "createdTimestampUsec": 1 });
+    let run = Run::new(&file("a.json", list.to_string()), Keep);
+    assert!(note_text(&run.items[0].fields, &[]).ends_with("- [ ] 2\\*3\\*4\n"));
 }
 
 #[test]
