@@ -198,20 +198,6 @@ pub const TABLE: &[Row] = &[
         ],
     ),
     io(
-        "trunk/interop/mcp",
-        &[
-            "trunk/documents/import",
-            "trunk/interop/dav",
-            "trunk/documents/lines",
-            "root/store",
-            "trunk/documents/schema",
-            "trunk/documents/api",
-            "trunk/documents/request",
-            "trunk/documents/lens",
-            "trunk/daemon/home",
-        ],
-    ),
-    io(
         "trunk/interop/importing",
         &[
             "root/identity",
@@ -577,6 +563,20 @@ pub const TABLE: &[Row] = &[
             "trunk/documents/schema",
             "trunk/daemon/service",
             "trunk/daemon/sharing",
+        ],
+    ),
+    io(
+        "trunk/interop/mcp",
+        &[
+            "trunk/documents/import",
+            "trunk/interop/dav",
+            "trunk/documents/lines",
+            "root/store",
+            "trunk/documents/schema",
+            "trunk/documents/api",
+            "trunk/documents/request",
+            "trunk/documents/lens",
+            "trunk/daemon/home",
         ],
     ),
     io("trunk/interop/mount", &[]),

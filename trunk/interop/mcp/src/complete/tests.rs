@@ -1,3 +1,5 @@
+//! Completed and refused writes to contacts, events and bookmarks.
+
 use super::*;
 
 fn at(time: &str) -> Json {
