@@ -19,7 +19,7 @@ use rhizome_identity::DeviceId;
 use rustls_pki_types::CertificateDer;
 use std::fmt;
 use std::future::IntoFuture;
-use std::net::{IpAddr, Ipv6Addr, SocketAddr, UdpSocket};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::sync::mpsc;
@@ -93,7 +93,7 @@ pub enum ConnectError {
         address: SocketAddr,
     },
     /// Nobody answered in time.
-    #[error("{address} did not respond within {} ms", .after.as_millis())]
+    #[error("{address} did not respond within {} ms{}", .after.as_millis(), consent_hint(.address))]
     Silent {
         /// The address.
         address: SocketAddr,
@@ -343,16 +343,24 @@ fn open_socket(
     listen: SocketAddr,
     server: Option<quinn::ServerConfig>,
 ) -> std::io::Result<(quinn::Endpoint, SocketAddr)> {
-    let socket = UdpSocket::bind(listen)?;
-    let state = quinn::udp::UdpSocketState::new((&socket).into())?;
-    // A system that grants smaller buffers only makes us a little slower.
-    state.set_recv_buffer_size((&socket).into(), SOCKET_BUFFER_BYTES).ok();
-    state.set_send_buffer_size((&socket).into(), SOCKET_BUFFER_BYTES).ok();
+    let socket = crate::socket::bind_udp(listen, SOCKET_BUFFER_BYTES)?;
     let runtime = Arc::new(quinn::TokioRuntime);
     let settings = reset::settings(config.reset_secret);
-    let quinn = quinn::Endpoint::new(settings, server, socket, runtime)?;
+    let quinn = quinn::Endpoint::new_with_abstract_socket(settings, server, socket, runtime)?;
     let local = quinn.local_addr()?;
     Ok((quinn, local))
+}
+
+/// macOS drops packets to the local network until the user allows them.
+fn consent_hint(address: &SocketAddr) -> &'static str {
+    let is_local = match address.ip().to_canonical() {
+        IpAddr::V4(ip) => ip.is_private() || ip.is_link_local(),
+        IpAddr::V6(ip) => ip.is_unique_local() || ip.is_unicast_link_local(),
+    };
+    match cfg!(target_os = "macos") && is_local {
+        true => "; check that System Settings > Privacy & Security > Local Network allows Rhizome",
+        false => "",
+    }
 }
 
 /// What a failed dial means.

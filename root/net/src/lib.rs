@@ -21,6 +21,7 @@ mod link;
 mod meter;
 mod probe;
 mod reset;
+mod socket;
 mod tls;
 mod tunnel;
 
@@ -35,6 +36,7 @@ pub use frame::{FRAME_BYTES_MAX, FrameError, FrameReceiver, FrameSender};
 pub use lan::{Announcement, Found, Lan, LanError, Sightings};
 pub use link::{Carrier, Link, LinkError};
 pub use meter::{Meter, Pacer, Pause, SLICE_BYTES, Usage};
+pub use socket::listen_tcp;
 pub use tls::{ALPN, Expect, KeyRing};
 pub use tunnel::{
     TUNNEL_BUFFER_BYTES, TUNNEL_MESSAGE_BYTES_MAX, TUNNEL_PATH, TunnelError, TunnelUrl,

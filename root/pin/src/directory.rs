@@ -8,6 +8,7 @@
 use crate::target::{Audit, PUT_BYTES_MAX, PinError, PinTarget};
 use rhizome_block::car::{self, CarError};
 use rhizome_block::{Block, Cid};
+use rhizome_system::{rename, sync_file, sync_folder};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -130,17 +131,12 @@ impl DirectoryTarget {
         let unfinished = path.with_extension("part");
         let mut file = File::create(&unfinished)?;
         file.write_all(bytes)?;
-        file.sync_all()?;
+        sync_file(&file)?;
         drop(file);
-        fs::rename(&unfinished, &path)?;
+        rename(&unfinished, &path)?;
         sync_folder(&self.dir)?;
         Ok(path)
     }
-}
-
-/// Makes a new name in a folder durable. Windows has no handle for that and orders names itself.
-fn sync_folder(dir: &Path) -> io::Result<()> {
-    if cfg!(windows) { Ok(()) } else { File::open(dir)?.sync_all() }
 }
 
 fn read_file(path: &Path) -> io::Result<Vec<u8>> {

@@ -47,8 +47,10 @@ impl FileRecords {
         // Its name starts with a dot, so a leftover is never taken for a record.
         let mut draft = NamedTempFile::new_in(folder)?;
         draft.as_file_mut().write_all(bytes)?;
-        draft.as_file().sync_all()?;
-        draft.persist(&path)?;
+        rhizome_store::sync_file(draft.as_file())?;
+        let mut draft = draft.into_temp_path();
+        rhizome_store::rename(&draft, &path)?;
+        draft.disable_cleanup(true);
         sync_folder(folder)?;
         Ok(Some(version(bytes)))
     }

@@ -164,8 +164,9 @@ impl StoreFolder {
         let folder = self.folder.join(SEGMENTS);
         let files = std::fs::read_dir(&folder).into_iter().flatten().flatten();
         let dated = files.filter_map(|file| {
-            let file = file.metadata().ok()?;
-            Some((file.modified().ok()?, platform::handled(&file)?))
+            // A listing on Windows may have outdated times.
+            let written = std::fs::symlink_metadata(file.path()).ok()?.modified().ok()?;
+            Some((written, rhizome_system::last_change(&file.path()).ok()?.at))
         });
         let put = dated.max().filter(|(written, handled)| *handled > *written + DATES_APART);
         let made = std::fs::metadata(&folder).and_then(|folder| folder.created()).ok();
@@ -176,7 +177,7 @@ impl StoreFolder {
     /// Killed half-way, it is either all there or all gone.
     pub fn wipe_index(&self) -> io::Result<()> {
         remove_dropped_index(&self.folder)?;
-        std::fs::rename(self.index_path(), self.folder.join(INDEX_DROPPED))?;
+        rhizome_system::rename(self.index_path(), self.folder.join(INDEX_DROPPED))?;
         platform::create_folder(&self.index_path())?;
         platform::sync_folder(&self.folder)?;
         remove_dropped_index(&self.folder)

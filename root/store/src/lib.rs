@@ -53,3 +53,5 @@ pub use packs::{PACK_BYTES_MAX, PackUsage, Packs, Reclaim, pack_name, pack_numbe
 pub use platform::{LockError, free_bytes, is_short_of_descriptors, sync_folder};
 #[cfg(not(target_family = "wasm"))]
 pub use private::{create_private_folder, write_private};
+#[cfg(not(target_family = "wasm"))]
+pub use rhizome_system::{rename, sync_file};

@@ -1,13 +1,17 @@
-//! Everything that differs between operating systems: private permissions, making a folder's
-//! entries durable, reading and writing at a position, and locking a file.
+//! What a store needs that differs between operating systems: reading and writing at a position,
+//! and locking a file.
 //!
 //! It leaves names, formats and order of writes to its callers.
 
 use crate::disk::is_write_protected;
-use std::fs::{File, Metadata, OpenOptions};
+use std::fs::{File, OpenOptions};
 use std::io;
 use std::path::Path;
-use std::time::SystemTime;
+
+pub use rhizome_system::sync_folder;
+pub(crate) use rhizome_system::{
+    create_private_file as create_file, create_private_folder as create_folder,
+};
 
 /// Why a lock file could not be taken.
 #[derive(Debug, thiserror::Error)]
@@ -24,14 +28,6 @@ pub enum LockError {
     },
 }
 
-/// Creates `path` (which must not exist) for reading and writing, for its owner alone.
-pub(crate) fn create_file(path: &Path) -> io::Result<File> {
-    let mut options = OpenOptions::new();
-    options.read(true).write(true).create_new(true);
-    system::make_private(&mut options);
-    options.open(path)
-}
-
 /// Opens `path` for reading and writing, or for reading where writing is forbidden, so that a
 /// read-only disk can still be read.
 pub(crate) fn open_file(path: &Path) -> io::Result<File> {
@@ -40,19 +36,6 @@ pub(crate) fn open_file(path: &Path) -> io::Result<File> {
         Err(error) if is_write_protected(&error) => OpenOptions::new().read(true).open(path),
         opened => opened,
     }
-}
-
-/// Creates `path` and the folders above it, for their owner alone.
-pub(crate) fn create_folder(path: &Path) -> io::Result<()> {
-    let mut builder = std::fs::DirBuilder::new();
-    builder.recursive(true);
-    system::make_private_folder(&mut builder);
-    builder.create(path)
-}
-
-/// Makes the names in the folder `path` durable.
-pub fn sync_folder(path: &Path) -> io::Result<()> {
-    system::sync_folder(path)
 }
 
 /// Bytes that may still be written to the disk of `folder`.
@@ -112,19 +95,6 @@ pub(crate) fn has_name(file: &File) -> bool {
     #[cfg(not(unix))]
     let names = file.metadata().ok().map(|_| 1);
     names != Some(0)
-}
-
-/// A time of a file that whoever copies it cannot set: when it was last changed in any way, or
-/// made.
-pub(crate) fn handled(file: &Metadata) -> Option<SystemTime> {
-    #[cfg(unix)]
-    {
-        use std::os::unix::fs::MetadataExt;
-        let (seconds, nanos) = (file.ctime().try_into().ok()?, file.ctime_nsec().try_into().ok()?);
-        SystemTime::UNIX_EPOCH.checked_add(std::time::Duration::new(seconds, nanos))
-    }
-    #[cfg(not(unix))]
-    file.created().ok()
 }
 
 /// Fills as much of `buffer` as the file holds from `offset` on; returns how much that was.
@@ -190,22 +160,9 @@ fn try_lock(file: &File) -> Result<(), LockError> {
 #[cfg(unix)]
 mod system {
     pub(super) use super::try_lock;
-    use std::fs::{DirBuilder, File, OpenOptions};
+    use std::fs::File;
     use std::io;
-    use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt};
-    use std::path::Path;
-
-    pub(super) fn make_private(options: &mut OpenOptions) {
-        options.mode(0o600);
-    }
-
-    pub(super) fn make_private_folder(builder: &mut DirBuilder) {
-        builder.mode(0o700);
-    }
-
-    pub(super) fn sync_folder(path: &Path) -> io::Result<()> {
-        File::open(path)?.sync_all()
-    }
+    use std::os::unix::fs::FileExt;
 
     pub(super) fn read_some_at(file: &File, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
         file.read_at(buffer, offset)
@@ -216,22 +173,12 @@ mod system {
     }
 }
 
-/// On Windows a folder below the user's profile is private already, and NTFS journals names.
 #[cfg(windows)]
 mod system {
     pub(super) use super::try_lock;
-    use std::fs::{DirBuilder, File, OpenOptions};
+    use std::fs::File;
     use std::io;
     use std::os::windows::fs::FileExt;
-    use std::path::Path;
-
-    pub(super) fn make_private(_options: &mut OpenOptions) {}
-
-    pub(super) fn make_private_folder(_builder: &mut DirBuilder) {}
-
-    pub(super) fn sync_folder(_path: &Path) -> io::Result<()> {
-        Ok(())
-    }
 
     pub(super) fn read_some_at(file: &File, offset: u64, buffer: &mut [u8]) -> io::Result<usize> {
         match file.seek_read(buffer, offset) {

@@ -26,8 +26,9 @@ pub fn write_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     }
     let mut file = platform::create_file(&fresh)?;
     file.write_all(bytes)?;
-    file.sync_all()?;
-    fs::rename(&fresh, path)?;
+    rhizome_system::sync_file(&file)?;
+    drop(file);
+    rhizome_system::rename(&fresh, path)?;
     platform::sync_folder(folder)
 }
 

@@ -21,6 +21,10 @@ const TOP: &[&str] = &[
     "trunk",
 ];
 
+/// The crate with its own lint table, and its one module that may use `unsafe`.
+const UNSAFE_CRATE: &str = "root/system";
+const UNSAFE_MODULE: &str = "root/system/src/platform/windows/ffi.rs";
+
 /// Fewest characters of a sentence that says what a crate is for.
 const PURPOSE_CHARACTERS_MIN: usize = 12;
 
@@ -49,7 +53,7 @@ fn lacking(one: &Crate, sources: &[&Source]) -> Vec<String> {
         said.push(format!("{folder} has no purpose statement"));
     }
     let lints = one.manifest.get("lints").and_then(|lints| lints.get("workspace"));
-    if lints.and_then(toml::Value::as_bool) != Some(true) {
+    if lints.and_then(toml::Value::as_bool) != Some(true) && folder != UNSAFE_CRATE {
         said.push(format!("{folder} does not take the lints of the workspace"));
     }
     let tests = ["#[test]", "#[tokio::test", "proptest! {"];
@@ -64,7 +68,8 @@ fn lacking(one: &Crate, sources: &[&Source]) -> Vec<String> {
 
 /// What only some systems have belongs into the `platform.rs` of its crate.
 fn unportable(source: &Source) -> Option<String> {
-    let is_exempt = source.is_test() || source.path.ends_with("/platform.rs");
+    let is_platform = source.path.ends_with("/platform.rs") || source.path.contains("/platform/");
+    let is_exempt = source.is_test() || is_platform;
     let code = shipped(&source.text);
     let found =
         ["os::unix", "os::windows", "UnixStream", "UnixListener", "signal::unix", "rustix::"];
@@ -77,6 +82,20 @@ fn what_differs_between_systems_lies_in_one_file_of_a_crate() {
     none(rust().iter().filter_map(unportable).collect());
     let sample = |path| unportable(&Source::sample(path, "use std::os::unix::fs::symlink;"));
     assert!(sample("root/a/src/lib.rs").is_some() && sample("root/a/src/platform.rs").is_none());
+}
+
+#[test]
+fn only_one_module_may_use_unsafe() {
+    let workspace = std::fs::read_to_string(top().join("Cargo.toml")).unwrap();
+    let mut lints = workspace.parse::<toml::Table>().unwrap()["workspace"]["lints"].clone();
+    assert_eq!(lints["rust"]["unsafe_code"].as_str(), Some("forbid"));
+    lints["rust"]["unsafe_code"] = "deny".into();
+    let crates = crates();
+    let own = crates.iter().find(|one| one.folder == UNSAFE_CRATE).unwrap();
+    assert_eq!(own.manifest["lints"], lints);
+    let sources = rust().iter().filter(|source| source.path.starts_with(UNSAFE_CRATE));
+    let exempt = sources.filter(|source| source.text.contains("unsafe_code"));
+    assert_eq!(exempt.map(|source| source.path.as_str()).collect::<Vec<_>>(), [UNSAFE_MODULE]);
 }
 
 #[test]

@@ -1,20 +1,16 @@
 //! Everything that differs between systems: owners of files, processes of their own.
 
+#[cfg(windows)]
+mod run_key;
+
 use std::io;
 use std::path::Path;
 use std::process::Command;
 
-/// Creates a folder and those above it, for its owner alone.
-pub(crate) fn create_private_dir(path: &Path) -> io::Result<()> {
-    let mut builder = std::fs::DirBuilder::new();
-    builder.recursive(true);
-    #[cfg(unix)]
-    {
-        use std::os::unix::fs::DirBuilderExt;
-        builder.mode(0o700);
-    }
-    builder.create(path)
-}
+#[cfg(windows)]
+pub(crate) use run_key::RunKey;
+
+pub(crate) use rhizome_home::platform::create_private_folder as create_private_dir;
 
 /// Creates a new private folder for the owner of the folder `like`.
 pub(crate) fn create_dir_like(path: &Path, like: &Path) -> io::Result<()> {
@@ -28,7 +24,10 @@ pub(crate) fn create_dir_like(path: &Path, like: &Path) -> io::Result<()> {
     #[cfg(not(unix))]
     {
         let _ = like;
-        std::fs::create_dir(path)
+        match path.try_exists()? {
+            true => Err(io::ErrorKind::AlreadyExists.into()),
+            false => create_private_dir(path),
+        }
     }
 }
 
@@ -129,8 +128,50 @@ pub(crate) async fn asked_to_end() -> io::Result<()> {
             Some(()) = async { hang_up.as_mut()?.recv().await } => Ok(()),
         }
     }
-    #[cfg(not(unix))]
-    tokio::signal::ctrl_c().await
+    #[cfg(windows)]
+    {
+        let mut close = tokio::signal::windows::ctrl_close()?;
+        tokio::select! {
+            pressed = tokio::signal::ctrl_c() => pressed,
+            _ = close.recv() => Ok(()),
+            () = session_end() => Ok(()),
+        }
+    }
+}
+
+/// Waits until the user signs out or Windows shuts down. Windows then waits for this process.
+#[cfg(windows)]
+async fn session_end() {
+    static ENDING: tokio::sync::Notify = tokio::sync::Notify::const_new();
+    let handler = || {
+        ENDING.notify_one();
+        loop {
+            std::thread::park();
+        }
+    };
+    // This fails without a desktop, as over SSH, where no session ends.
+    std::thread::spawn(move || rhizome_home::platform::windows::on_session_end(handler));
+    ENDING.notified().await;
+}
+
+/// Runs `editor` on a file through the shell, because it may include flags.
+pub(crate) fn editor_command(editor: &str, file: &Path) -> Command {
+    #[cfg(unix)]
+    {
+        // Ctrl-C is the editor's.
+        let mut command = Command::new("sh");
+        command.args(["-c", &format!("trap : INT; {editor} \"$1\""), "sh"]).arg(file);
+        command
+    }
+    #[cfg(windows)]
+    {
+        use std::os::windows::process::CommandExt;
+        // The prompt would expand a `%` in the path, but not in the value of a variable.
+        let mut command = Command::new("cmd");
+        command.raw_arg(format!("/d /s /c \"{editor} \"%RHIZOME_EDITED%\"\""));
+        command.env("RHIZOME_EDITED", file);
+        command
+    }
 }
 
 /// Whether this process is known not to ignore SIGHUP, as it does under `nohup`: listening would

@@ -1,12 +1,12 @@
-//! A pod's per-user service: a systemd user unit on Linux, a launch agent on macOS.
+//! A pod's per-user service: a systemd user unit on Linux, a launch agent on macOS, a value of
+//! the `Run` key on Windows.
 
-use directories::{BaseDirs, ProjectDirs};
+use directories::BaseDirs;
 use rhizome_api::{ApiError, Problem};
 use rhizome_pod::real_folder;
 use service_manager::{
-    LaunchdServiceManager, RestartPolicy, ServiceInstallCtx, ServiceLabel, ServiceManager,
-    ServiceStartCtx, ServiceStatus, ServiceStatusCtx, ServiceStopCtx, ServiceUninstallCtx,
-    SystemdServiceManager,
+    RestartPolicy, ServiceInstallCtx, ServiceLabel, ServiceManager, ServiceStartCtx, ServiceStatus,
+    ServiceStatusCtx, ServiceStopCtx, ServiceUninstallCtx,
 };
 use sha2::{Digest, Sha256};
 use std::io;
@@ -25,7 +25,7 @@ impl Service {
     /// The service of the pod in `dir`.
     pub(crate) fn of(dir: &Path) -> Self {
         let dir = real_folder(dir);
-        let default = ProjectDirs::from("", "", "rhizome").map(|it| real_folder(it.data_dir()));
+        let default = rhizome_home::platform::default_folder().map(|it| real_folder(&it));
         let hash = Sha256::digest(dir.as_os_str().as_encoded_bytes());
         let name = match default.as_ref() == Some(&dir) {
             true => "rhizome".to_owned(),
@@ -46,6 +46,10 @@ impl Service {
 
     /// Needs no service manager, so it works on every system.
     pub(crate) fn is_installed(&self) -> bool {
+        #[cfg(windows)]
+        if crate::platform::RunKey::new(&self.name, &self.dir).exists() {
+            return true;
+        }
         self.file().is_some()
     }
 
@@ -113,10 +117,13 @@ impl Service {
         verb: &str,
         action: impl FnOnce(&dyn ServiceManager, ServiceLabel) -> io::Result<T>,
     ) -> Result<T, ApiError> {
+        #[cfg(windows)]
+        let manager: &dyn ServiceManager = &crate::platform::RunKey::new(&self.name, &self.dir);
+        #[cfg(not(windows))]
         let manager: &dyn ServiceManager = if IS_LAUNCHD {
-            &LaunchdServiceManager::user()
+            &service_manager::LaunchdServiceManager::user()
         } else {
-            &SystemdServiceManager::user()
+            &service_manager::SystemdServiceManager::user()
         };
         let message = format!("cannot {verb} service {}", self.name);
         if !manager.available().unwrap_or(false) {

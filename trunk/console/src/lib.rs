@@ -16,6 +16,7 @@ mod picker;
 mod pins;
 mod platform;
 mod ports;
+mod redirect;
 mod restart;
 mod router;
 mod session;
@@ -113,7 +114,16 @@ async fn open(caller: &Caller, request: OpenRequest) -> Result<OpenAnswer, ApiEr
     let address = address(node).await?;
     let sessions = &node.state::<Console>().sessions;
     let (key, expires_ms) = sessions.issue(clock::now_ms(), request.same_user);
-    Ok(OpenAnswer { url: Secret(session::link(address, &key)), expires_ms })
+    let mut url = session::link(address, &key);
+    if request.same_user && !platform::identifies_users() {
+        let place = rhizome_home::platform::real_folder(node.dir()).join("run");
+        let page = redirect::Redirect::write(&place, &url).map_err(|error| {
+            ApiError::new(Problem::LOCAL_FILE, "cannot write the sign-in page").caused_by(&error)
+        })?;
+        url.clone_from(&page.url);
+        sessions.attach(&key, page);
+    }
+    Ok(OpenAnswer { url: Secret(url), expires_ms })
 }
 
 /// Starts the listener if needed.

@@ -2,10 +2,18 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
+const TABLE: &str = "/proc/net/tcp";
+
+/// Whether [`is_same_user`] can tell users apart here.
+pub(crate) fn identifies_users() -> bool {
+    cfg!(target_os = "linux") && std::fs::File::open(TABLE).is_ok()
+}
+
 /// Whether the client's socket belongs to the server's user or to root. True on systems without
-/// Linux's socket table (`proc_net(5)`).
+/// Linux's socket table (`proc_net(5)`), where a private file protects the key instead.
 pub(crate) fn is_same_user(client: SocketAddr, server: SocketAddr) -> bool {
-    let Ok(table) = std::fs::read_to_string("/proc/net/tcp") else { return true };
+    let table = cfg!(target_os = "linux").then(|| std::fs::read_to_string(TABLE));
+    let Some(Ok(table)) = table else { return true };
     client.ip() == server.ip() && same_owner(&table, client.port(), server.port())
 }
 

@@ -1,5 +1,6 @@
 //! Single-use sign-in keys and the owner token. Both exist only in memory.
 
+use crate::redirect::Redirect;
 use data_encoding::HEXLOWER;
 use rhizome_home::clock;
 use rhizome_http::wire::is_equal;
@@ -22,6 +23,7 @@ struct Key {
     secret: String,
     expires_ms: u64,
     same_user: bool,
+    page: Option<Redirect>,
 }
 
 impl Default for Sessions {
@@ -35,9 +37,17 @@ impl Sessions {
     pub(crate) fn issue(&self, now_ms: u64, same_user: bool) -> (String, u64) {
         let (secret, expires_ms) = (secret(), now_ms + KEY_LIFETIME_MS);
         let mut keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner);
-        keys.push_front(Key { secret: secret.clone(), expires_ms, same_user });
+        keys.push_front(Key { secret: secret.clone(), expires_ms, same_user, page: None });
         keys.truncate(KEYS_MAX);
         (secret, expires_ms)
+    }
+
+    /// Keeps `page` until `key` is used or dropped.
+    pub(crate) fn attach(&self, key: &str, page: Redirect) {
+        let mut keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(key) = keys.iter_mut().find(|it| it.secret == key) {
+            key.page = Some(page);
+        }
     }
 
     /// Uses up a key if it is valid. An attempt by the wrong system user leaves it valid.

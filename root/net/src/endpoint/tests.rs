@@ -5,6 +5,7 @@ use crate::cable::Cable;
 use crate::frame::{FRAME_BYTES_MAX, FrameError};
 use crate::tls::device_of;
 use std::collections::{HashMap, HashSet};
+use std::net::UdpSocket;
 
 /// The key of the server in most tests, and of the client.
 const SERVER: [u8; 32] = [1; 32];

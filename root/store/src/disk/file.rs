@@ -307,7 +307,7 @@ impl Disk for FileDisk {
     fn sync(&self, name: &str) -> io::Result<()> {
         let opened = self.file(name)?;
         let started = Instant::now();
-        opened.file.sync_data()?;
+        rhizome_system::sync_data(&opened.file)?;
         metrics::histogram!("rhizome_store_fsync_seconds").record(started.elapsed());
         if crate::pack_number(name).is_some() {
             self.forget(name);
@@ -361,7 +361,7 @@ impl Disk for FileDisk {
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         self.forget(from);
         self.forget(to);
-        std::fs::rename(self.path(from), self.path(to))
+        rhizome_system::rename(self.path(from), self.path(to))
     }
 
     fn sync_dir(&self) -> io::Result<()> {

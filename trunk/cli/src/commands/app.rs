@@ -160,7 +160,10 @@ pub(super) async fn perform(command: AppCommand, context: &Context) -> Result<Ex
         AppCommand::Install(args) => {
             let folder = std::path::absolute(&args.folder).unwrap_or(args.folder);
             let goes_up = folder.components().any(|part| part == Component::ParentDir);
-            let folder = folder.canonicalize().ok().filter(|_| goes_up).unwrap_or(folder);
+            let folder = rhizome_home::platform::real_path(&folder)
+                .ok()
+                .filter(|_| goes_up)
+                .unwrap_or(folder);
             let request = InstallRequest {
                 same_folder: args.name.is_none(),
                 name: args.name.unwrap_or_else(|| name_of(&folder)),

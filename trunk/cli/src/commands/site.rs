@@ -137,7 +137,7 @@ pub(super) async fn perform(command: SiteCommand, context: &Context) -> Result<E
 
 async fn publish(args: PublishArgs, context: &Context) -> Result<(), ApiError> {
     let PublishArgs { folder: path, name, peer, hidden, keep, new_key, dry_run } = args;
-    let path = path.canonicalize().unwrap_or(path);
+    let path = rhizome_home::platform::real_path(&path).unwrap_or(path);
     let name = name.unwrap_or_else(|| {
         let name = super::app::name_of(&path);
         name.split('-').filter(|part| !part.is_empty()).collect::<Vec<_>>().join("-")

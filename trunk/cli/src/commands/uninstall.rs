@@ -90,6 +90,8 @@ fn removal_command(prefix: &Path, program: &Path) -> String {
         "sudo apt remove rhizome".to_owned()
     } else if prefix.join(".crates.toml").exists() {
         format!("cargo uninstall --root {} rhizome-cli", word(&prefix.to_string_lossy()))
+    } else if cfg!(windows) && program.with_file_name("uninstall.exe").exists() {
+        format!("cmd /c {}", word(&program.with_file_name("uninstall.exe").to_string_lossy()))
     } else if cfg!(windows) {
         format!("del \"{}\"", program.display())
     } else {

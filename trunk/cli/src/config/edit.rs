@@ -165,7 +165,7 @@ fn replace(dir: &Path, text: &str) -> io::Result<()> {
         new.as_file().set_permissions(old.permissions())?;
     }
     new.write_all(text.as_bytes())?;
-    new.as_file().sync_all()?;
+    rhizome_home::platform::sync_file(new.as_file())?;
     new.persist(path)?;
     Ok(())
 }

@@ -45,7 +45,7 @@ impl Draft {
     /// or says that all are taken.
     pub fn keep(self, names: impl IntoIterator<Item = PathBuf>) -> io::Result<PathBuf> {
         let Self { file, mut path } = self;
-        file.sync_all()?;
+        rhizome_store::sync_file(&file)?;
         for name in names {
             match name_it(path, &name) {
                 Ok(()) => {

@@ -12,6 +12,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::Instant;
 
+#[cfg(windows)]
+pub use rhizome_system::windows;
+pub use rhizome_system::{
+    create_private_file, create_private_folder, has_battery, is_open_to_others, last_change,
+    memory_total, memory_used, plain_path, real_path, rename, sync_file,
+};
+
 /// The file that only one pod of a folder can lock.
 const LOCK: &str = "lock";
 
@@ -79,7 +86,7 @@ pub fn real_folder(dir: &Path) -> PathBuf {
     let dir = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
     let real = dir.ancestors().find_map(|above| {
         let below = dir.strip_prefix(above).ok()?;
-        Some(above.canonicalize().ok()?.join(below))
+        Some(real_path(above).ok()?.join(below))
     });
     // Joining nothing leaves a slash at the end.
     real.unwrap_or(dir).components().collect()
@@ -142,10 +149,21 @@ pub async fn connect(path: &Path, dir: &Path) -> io::Result<Connection> {
 #[must_use]
 pub fn usual_folder() -> Option<PathBuf> {
     let named = std::env::var_os("RHIZOME_DIR").filter(|dir| !dir.is_empty()).map(PathBuf::from);
-    named.or_else(|| {
-        let dirs = directories::ProjectDirs::from("", "", "rhizome")?;
-        Some(dirs.data_dir().to_owned())
-    })
+    named.or_else(default_folder)
+}
+
+/// Like [`usual_folder`], without `RHIZOME_DIR`.
+#[must_use]
+pub fn default_folder() -> Option<PathBuf> {
+    let dirs = directories::ProjectDirs::from("", "", "rhizome")?;
+    Some(local_unless_roaming(dirs.data_local_dir(), dirs.data_dir()).to_owned())
+}
+
+/// The two differ only on Windows, where a roaming profile would copy a device's keys and journal
+/// to other computers. A pod that an earlier version created there stays in use.
+fn local_unless_roaming<'a>(local: &'a Path, roaming: &'a Path) -> &'a Path {
+    let is_used = |dir: &Path| dir.read_dir().is_ok_and(|mut entries| entries.next().is_some());
+    if is_used(roaming) && !is_used(local) { roaming } else { local }
 }
 
 /// Networks that programs make for themselves: nobody else is there.
@@ -190,16 +208,6 @@ pub fn computer_name() -> String {
     if name.is_empty() { "this computer".to_owned() } else { name }
 }
 
-/// Whether the computer may run on a battery. Only Linux says; elsewhere it counts as one that
-/// sleeps, so that nobody relies on it.
-pub fn has_battery() -> bool {
-    if !cfg!(target_os = "linux") {
-        return true;
-    }
-    let Ok(supplies) = std::fs::read_dir("/sys/class/power_supply") else { return false };
-    supplies.flatten().any(|one| one.file_name().to_string_lossy().starts_with("BAT"))
-}
-
 /// Creates a temporary folder in `place`, for its owner alone.
 ///
 /// # Errors
@@ -210,11 +218,6 @@ pub fn private_temp_dir(place: &Path, prefix: &str) -> io::Result<tempfile::Temp
     #[cfg(unix)]
     builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
     builder.prefix(prefix).tempdir_in(place)
-}
-
-/// Whether a file may be read by others than its owner; `None` where the system does not say.
-pub fn is_open_to_others(path: &Path) -> io::Result<Option<bool>> {
-    system::is_open_to_others(path)
 }
 
 #[cfg(unix)]
@@ -279,10 +282,6 @@ mod system {
     pub(super) fn host_name() -> Option<String> {
         rustix::system::uname().nodename().to_str().ok().map(str::to_owned)
     }
-
-    pub(super) fn is_open_to_others(path: &Path) -> io::Result<Option<bool>> {
-        Ok(Some(std::fs::metadata(path)?.mode() & 0o077 != 0))
-    }
 }
 
 #[cfg(windows)]
@@ -291,11 +290,11 @@ mod system {
     use interprocess::local_socket::{GenericNamespaced, ListenerOptions};
     use interprocess::os::windows::local_socket::ListenerOptionsExt;
     use interprocess::os::windows::security_descriptor::SecurityDescriptor;
+    use rhizome_system::windows::user_of;
     use std::io;
     use std::path::{Path, PathBuf};
     use std::time::Duration;
     use widestring::U16CString;
-    use winsafe::{ConvertSidToStringSid, HPROCESS, TokenInfo, co};
 
     /// Keeps a persistent error, such as a lack of handles, from spinning.
     const ACCEPT_RETRY: Duration = Duration::from_millis(100);
@@ -352,22 +351,6 @@ mod system {
         Ok((Listener(listener), sign(path)))
     }
 
-    /// The security identifier (SID) of the user who runs a process.
-    fn user_of(process_id: u32) -> io::Result<String> {
-        let lookup = || {
-            let access = co::PROCESS::QUERY_LIMITED_INFORMATION;
-            let process = HPROCESS::OpenProcess(access, false, process_id)?;
-            let token = process.OpenProcessToken(co::TOKEN::QUERY)?;
-            match token.GetTokenInformation(co::TOKEN_INFORMATION_CLASS::User)? {
-                TokenInfo::User(found) => {
-                    ConvertSidToStringSid(found.User.Sid().ok_or(co::ERROR::INVALID_SID)?)
-                }
-                _ => Err(co::ERROR::INVALID_SID),
-            }
-        };
-        lookup().map_err(io::Error::other)
-    }
-
     /// A folder with open files cannot be moved here.
     pub(super) const fn file_id(_path: &Path) -> Option<super::FileId> {
         None
@@ -380,10 +363,6 @@ mod system {
 
     pub(super) fn host_name() -> Option<String> {
         std::env::var("COMPUTERNAME").ok()
-    }
-
-    pub(super) fn is_open_to_others(_path: &Path) -> io::Result<Option<bool>> {
-        Ok(None)
     }
 }
 

@@ -20,7 +20,6 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
-use tokio::net::TcpListener;
 use tokio::time::timeout;
 
 /// One per process: several pods in one process (as in tests) share what is counted.
@@ -65,7 +64,7 @@ fn record() -> io::Result<&'static PrometheusHandle> {
 
 /// Serves the figures of `pod` at `address` until the pod ends. Returns where it listens.
 pub async fn start(node: &Node, address: SocketAddr) -> io::Result<SocketAddr> {
-    let listener = TcpListener::bind(address).await?;
+    let listener = rhizome_net::listen_tcp(address).await?;
     let listening = listener.local_addr()?;
     let handle = record()?;
     let inventory = Arc::new(Inventory::default());

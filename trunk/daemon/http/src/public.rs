@@ -32,7 +32,6 @@ use rhizome_node::{Node, PodError, PodOptions, PodSettings};
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring::default_provider;
@@ -102,7 +101,7 @@ impl PublicSite {
 
     /// Listens until the node stops.
     pub(crate) async fn serve(self, node: &Node, address: SocketAddr) -> io::Result<()> {
-        let listener = TcpListener::bind(address).await?;
+        let listener = rhizome_net::listen_tcp(address).await?;
         let listening = listener.local_addr()?;
         let tls = acme::resolver(node, self.certificates);
         let tls = tls.map(|certificates| acceptor_for(certificates, &["h2", "http/1.1"]));

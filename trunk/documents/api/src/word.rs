@@ -6,6 +6,9 @@ use std::borrow::Cow;
 /// documents and apps come from other programs, and people paste what they are told.
 #[must_use]
 pub fn word(name: &str) -> Cow<'_, str> {
+    if cfg!(windows) {
+        return windows_word(name);
+    }
     // Nobody can type a zero byte.
     if name.contains(is_unseen) && !name.contains('\0') {
         return Cow::Owned(escaped(name));
@@ -30,9 +33,34 @@ fn escaped(name: &str) -> String {
     format!("$'{}'", name.bytes().map(byte).collect::<String>())
 }
 
+/// In double quotes, which PowerShell and the command prompt both read. A character that either
+/// would interpret there is given by number: PowerShell decodes that, and the prompt runs nothing.
+fn windows_word(name: &str) -> Cow<'_, str> {
+    let is_plain = |it: char| it.is_alphanumeric() || r"/\.-_:".contains(it);
+    if !name.is_empty() && name.chars().all(is_plain) {
+        return Cow::Borrowed(name);
+    }
+    let quote = |(at, it): (usize, char)| {
+        let escapes_quote = it == '\\' && at + 1 == name.len();
+        match is_unseen(it) || "\"$`%!“”„".contains(it) || escapes_quote {
+            true => format!("$([char]{})", u32::from(it)),
+            false => it.to_string(),
+        }
+    };
+    Cow::Owned(format!("\"{}\"", name.char_indices().map(quote).collect::<String>()))
+}
+
 #[cfg(test)]
 mod tests {
-    use super::word;
+    use super::{windows_word, word};
+
+    #[test]
+    fn neither_windows_shell_runs_a_part_of_a_name() {
+        assert_eq!(windows_word(r"C:\Users\Ana"), r"C:\Users\Ana");
+        assert_eq!(windows_word(r"C:\Ana's a&b"), r#""C:\Ana's a&b""#);
+        assert_eq!(windows_word("\"$a%\r"), r#""$([char]34)$([char]36)a$([char]37)$([char]13)""#);
+        assert_eq!(windows_word(""), r#""""#);
+    }
 
     #[test]
     fn a_shell_reads_a_name_as_one_word() {

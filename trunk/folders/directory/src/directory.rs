@@ -409,6 +409,10 @@ impl Disk for Directory {
         self.write(|writer| writer.displaced.list(writer.root).map_err(failed))
     }
 
+    fn may_hide_writes(&self) -> bool {
+        cfg!(windows)
+    }
+
     fn free_bytes(&mut self) -> Option<u64> {
         Some(self.open_top().ok()?.space()?.0)
     }

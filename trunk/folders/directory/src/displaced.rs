@@ -94,7 +94,7 @@ impl DisplacedFiles {
         });
         // Only these need the path to be undone. The others must also work on a full disk.
         if matches!(intent, Intent::MoveAside(_) | Intent::Rename) {
-            logged?.sync_all()?;
+            rhizome_system::sync_file(&logged?)?;
             area.sync()?;
         }
         Ok(record)
@@ -127,6 +127,7 @@ impl DisplacedFiles {
     pub(crate) fn discard(&mut self, root: &Root, id: DisplacedId) -> io::Result<()> {
         let Some(record) = self.records.get(&id) else { return Ok(()) };
         let area = root.area(DISPLACED)?;
+        area.check_closed(&record.name())?;
         area.discard_file(&record.name())?;
         self.records.remove(&id);
         if self.records.is_empty() {

@@ -1,6 +1,6 @@
 //! Converts system errors to the errors of the `Disk` trait.
 
-use crate::platform::is_illegal_sequence;
+use crate::platform::{is_illegal_sequence, is_in_use};
 use rhizome_folder::DiskError;
 use std::io::{self, ErrorKind};
 
@@ -49,6 +49,15 @@ pub(crate) fn about(action: &str, error: io::Error) -> DiskError {
 
 /// The system's message without its error number.
 pub(crate) fn message(error: &io::Error) -> String {
+    if is_in_use(error) {
+        return "it is in use by another program".to_owned();
+    }
+    // `EPERM` means that the user has not allowed access to Documents, Desktop or a volume.
+    if cfg!(target_os = "macos") && error.raw_os_error() == Some(1) {
+        return "macOS refused access; allow Rhizome in System Settings > Privacy & Security > \
+                Files & Folders"
+            .to_owned();
+    }
     let text = error.to_string();
     text.split_once(" (os error").map_or(text.as_str(), |(message, _)| message).to_owned()
 }

@@ -56,7 +56,7 @@ impl Unsynced {
                 let name = staging::name(*id);
                 // A link is durable with its directory.
                 let is_file = area.find(&name)?.is_some_and(|status| status.kind == Type::File);
-                if is_file { area.sync_file(&name) } else { Ok(()) }
+                if is_file { area.write_back_file(&name) } else { Ok(()) }
             })?;
         }
         let mut open: Vec<Dir> = staging.into_iter().collect();
@@ -65,7 +65,7 @@ impl Unsynced {
         }
         for path in &self.directories {
             if open.len() >= THREADS_MAX {
-                in_parallel(&std::mem::take(&mut open), Dir::sync)?;
+                in_parallel(&std::mem::take(&mut open), Dir::write_back)?;
             }
             match names.open(root, path) {
                 Ok(location) => open.push(location.dir),
@@ -78,7 +78,8 @@ impl Unsynced {
                 Err(_) => {}
             }
         }
-        in_parallel(&open, Dir::sync)
+        in_parallel(&open, Dir::write_back)?;
+        root.dir.flush_drive()
     }
 }
 
@@ -92,9 +93,10 @@ pub fn sync_paths(top: &Path, paths: &[PathBuf]) -> io::Result<()> {
         return Ok(());
     }
     in_parallel(paths, |path| match path.is_dir() {
-        true => Dir::open(path)?.sync(),
-        false => std::fs::File::options().write(true).open(path)?.sync_all(),
-    })
+        true => Dir::open(path)?.write_back(),
+        false => rhizome_system::write_back(&std::fs::File::options().write(true).open(path)?),
+    })?;
+    if cfg!(target_os = "macos") { Dir::open(top)?.flush_drive() } else { Ok(()) }
 }
 
 fn in_parallel<T: Sync>(items: &[T], sync: impl Fn(&T) -> io::Result<()> + Sync) -> io::Result<()> {

@@ -22,7 +22,6 @@ pub mod state;
 mod watch;
 mod write;
 
-#[cfg(unix)]
 #[cfg(test)]
 mod tests;
 

@@ -108,6 +108,7 @@ pub(crate) fn write_external(file: &Path, marker: Marker) -> Result<(), DiskErro
 pub(crate) fn write(dir: &Dir, marker: Marker) -> io::Result<()> {
     if dir.find(STATE_DIRECTORY.as_ref())?.is_none() {
         dir.create_private_dir(STATE_DIRECTORY.as_ref())?;
+        dir.child(STATE_DIRECTORY.as_ref())?.hide();
         dir.sync()?;
     }
     let (state, text) = (dir.child(STATE_DIRECTORY.as_ref())?, encode(marker));
@@ -121,7 +122,7 @@ pub(crate) fn write(dir: &Dir, marker: Marker) -> io::Result<()> {
         {
             let mut file = state.update_file(MARKER_FILE.as_ref())?;
             file.write_all(text.as_bytes())?;
-            file.sync_data()
+            rhizome_system::sync_data(&file)
         }
         other => other,
     }

@@ -1,15 +1,19 @@
 //! System calls relative to an open directory, none of which follows a symbolic link.
 //!
 //! Unix uses descriptors, so that a component cannot be replaced by a link between two calls.
-//! Other systems use paths and check each component first.
+//! Windows uses paths and checks each component first.
 
-#[cfg(not(unix))]
-pub(crate) use portable::{
-    Dir, copy_permissions, file_status, is_illegal_sequence, make_private, set_executable,
-};
+#[cfg(windows)]
+mod windows;
+
 #[cfg(unix)]
-pub(crate) use unix::{
-    Dir, copy_permissions, file_status, is_illegal_sequence, make_private, set_executable,
+use unix as system;
+#[cfg(windows)]
+use windows as system;
+
+pub(crate) use system::{
+    Dir, copy_permissions, file_status, is_illegal_sequence, is_in_use, make_private,
+    set_executable,
 };
 
 use std::ffi::OsStr;
@@ -28,7 +32,7 @@ pub(crate) enum Type {
 /// What is known about a file system from its type.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub(crate) enum Family {
-    /// A local one on which `syncfs` makes everything durable.
+    /// A local one with stable inode numbers. On Linux, `syncfs` makes everything on it durable.
     Native,
     /// FUSE or a network: files may change without events, and inode numbers may change.
     Remote,
@@ -50,6 +54,8 @@ pub(crate) struct Status {
     pub device: u64,
     /// Linux reports this for bind mounts too, which keep the device number.
     pub is_mount_point: bool,
+    /// Whether a cloud service has the contents, and would download them for a read.
+    pub is_placeholder: bool,
 }
 
 impl Status {
@@ -120,7 +126,7 @@ impl Dir {
         self.discard_file(&temporary)?;
         let written = self.create_file(&temporary).and_then(|mut file| {
             parts.into_iter().try_for_each(|part| file.write_all(part.as_ref()))?;
-            file.sync_all()
+            rhizome_system::sync_file(&file)
         });
         if let Err(error) = written.and_then(|()| self.rename(&temporary, self, name)) {
             // The next call removes it otherwise.
@@ -128,6 +134,11 @@ impl Dir {
             return Err(error);
         }
         self.sync()
+    }
+
+    /// Ends a batch of write-backs. Only on macOS do they leave data in the drive's cache.
+    pub(crate) fn flush_drive(&self) -> io::Result<()> {
+        if cfg!(target_os = "macos") { self.sync() } else { Ok(()) }
     }
 
     /// Removes a file or link if it exists.
@@ -200,6 +211,7 @@ mod unix {
                 owner: (found.stx_uid, found.stx_gid),
                 device: fs::makedev(found.stx_dev_major, found.stx_dev_minor),
                 is_mount_point: found.stx_attributes.contains(fs::StatxAttributes::MOUNT_ROOT),
+                is_placeholder: false,
             })
         }
 
@@ -243,6 +255,9 @@ mod unix {
         pub(crate) fn create_private_dir(&self, name: &OsStr) -> io::Result<()> {
             Ok(fs::mkdirat(&self.0, name, Mode::RWXU)?)
         }
+
+        /// The leading dot hides `.rhizome` already.
+        pub(crate) const fn hide(&self) {}
 
         pub(crate) fn read_link(&self, name: &OsStr) -> io::Result<Vec<u8>> {
             Ok(fs::readlinkat(&self.0, name, Vec::new())?.into_bytes())
@@ -292,6 +307,23 @@ mod unix {
             Err(ErrorKind::Unsupported.into())
         }
 
+        /// Gives a staged file the extended attributes of the file that it will replace, such as
+        /// its tags. One that cannot be copied must not keep the file from being updated.
+        pub(crate) fn copy_extras(&self, name: &OsStr, from: &Self, old: &OsStr) -> io::Result<()> {
+            if let Ok(old) = from.open_file(old) {
+                copy_attributes(&old, &self.open_file(name)?);
+            }
+            Ok(())
+        }
+
+        /// A mode does not depend on the directory.
+        pub(crate) const fn adopt(&self, _name: &OsStr, _staging: &Self) {}
+
+        /// A write changes a file's times at once, so an open file needs no special care.
+        pub(crate) const fn check_closed(&self, _name: &OsStr) -> io::Result<()> {
+            Ok(())
+        }
+
         pub(crate) fn remove_file(&self, name: &OsStr) -> io::Result<()> {
             Ok(fs::unlinkat(&self.0, name, AtFlags::empty())?)
         }
@@ -303,20 +335,17 @@ mod unix {
 
         /// Makes the directory's entries durable.
         pub(crate) fn sync(&self) -> io::Result<()> {
-            match self.0.sync_all() {
-                // Some network file systems cannot sync a directory, and need not.
-                Err(it)
-                    if matches!(it.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) =>
-                {
-                    Ok(())
-                }
-                other => other,
-            }
+            unless_unsupported(rhizome_system::sync_file(&self.0))
         }
 
-        /// Makes one file's contents durable.
-        pub(crate) fn sync_file(&self, name: &OsStr) -> io::Result<()> {
-            self.open_file(name)?.sync_all()
+        /// Like [`Self::sync`], for a batch that ends with a flush of the drive.
+        pub(crate) fn write_back(&self) -> io::Result<()> {
+            unless_unsupported(rhizome_system::write_back(&self.0))
+        }
+
+        /// Like [`Self::write_back`], for one file's contents.
+        pub(crate) fn write_back_file(&self, name: &OsStr) -> io::Result<()> {
+            rhizome_system::write_back(&self.open_file(name)?)
         }
 
         /// Makes the whole file system durable in one call. Returns false if it cannot.
@@ -345,7 +374,15 @@ mod unix {
             }
         }
 
-        #[cfg(not(target_os = "linux"))]
+        #[cfg(target_os = "macos")]
+        pub(crate) fn family(&self) -> Family {
+            /// From `sys/mount.h`.
+            const MNT_LOCAL: u32 = 0x1000;
+            let is_remote = fs::fstatfs(&self.0).is_ok_and(|it| it.f_flags & MNT_LOCAL == 0);
+            if is_remote { Family::Remote } else { Family::Other }
+        }
+
+        #[cfg(not(any(target_os = "linux", target_os = "macos")))]
         pub(crate) fn family(&self) -> Family {
             Family::Other
         }
@@ -389,6 +426,43 @@ mod unix {
         file.set_permissions(Permissions::from_mode(mode))
     }
 
+    #[cfg(any(target_os = "linux", target_os = "macos"))]
+    fn copy_attributes(old: &File, new: &File) {
+        /// Linux's limit for a value, and for the list of names.
+        const BYTES_MAX: usize = 64 << 10;
+        // Linux's other namespaces belong to the system, and these two of macOS hold contents.
+        let is_kept = |name: &&[u8]| match cfg!(target_os = "linux") {
+            true => name.starts_with(b"user."),
+            false => !matches!(*name, b"" | b"com.apple.decmpfs" | b"com.apple.ResourceFork"),
+        };
+        let mut names = vec![0_u8; BYTES_MAX];
+        let length = fs::flistxattr(old, &mut names[..]).unwrap_or(0);
+        for name in names[..length].split(|byte| *byte == 0).filter(is_kept) {
+            let mut value = vec![0_u8; BYTES_MAX];
+            if let Ok(length) = fs::fgetxattr(old, name, &mut value[..]) {
+                let _ = fs::fsetxattr(new, name, &value[..length], fs::XattrFlags::empty());
+            }
+        }
+    }
+
+    #[cfg(not(any(target_os = "linux", target_os = "macos")))]
+    const fn copy_attributes(_: &File, _: &File) {}
+
+    /// Some network file systems cannot sync a directory, and need not.
+    fn unless_unsupported(synced: io::Result<()>) -> io::Result<()> {
+        match synced {
+            Err(it) if matches!(it.kind(), ErrorKind::InvalidInput | ErrorKind::Unsupported) => {
+                Ok(())
+            }
+            other => other,
+        }
+    }
+
+    /// An open file blocks no operation.
+    pub(crate) const fn is_in_use(_: &io::Error) -> bool {
+        false
+    }
+
     fn convert(found: &fs::Stat) -> Status {
         Status {
             kind: kind(FileType::from_raw_mode(found.st_mode)),
@@ -400,6 +474,11 @@ mod unix {
             owner: (found.st_uid, found.st_gid),
             device: wide(found.st_dev) as u64,
             is_mount_point: false,
+            // `SF_DATALESS`, from `sys/stat.h`.
+            #[cfg(target_os = "macos")]
+            is_placeholder: found.st_flags & 0x4000_0000 != 0,
+            #[cfg(not(target_os = "macos"))]
+            is_placeholder: false,
         }
     }
 
@@ -425,191 +504,5 @@ mod unix {
     /// Whether the file system refuses a name's encoding.
     pub(crate) fn is_illegal_sequence(error: &io::Error) -> bool {
         rustix::io::Errno::from_io_error(error) == Some(rustix::io::Errno::ILSEQ)
-    }
-}
-
-/// The same operations on paths, for systems without the `*at` calls.
-#[cfg(not(unix))]
-mod portable {
-    use super::{Family, Status, Type};
-    use std::ffi::{OsStr, OsString};
-    use std::fs::{self, File, Metadata};
-    use std::io::{self, ErrorKind};
-    use std::path::{Path, PathBuf};
-    use std::time::{SystemTime, UNIX_EPOCH};
-
-    /// A directory, none of whose components below the folder was a link when it was opened.
-    #[derive(Debug)]
-    pub(crate) struct Dir(PathBuf);
-
-    impl Dir {
-        pub(crate) fn open(path: &Path) -> io::Result<Self> {
-            Self::checked(fs::canonicalize(path)?)
-        }
-
-        pub(crate) fn child(&self, name: &OsStr) -> io::Result<Self> {
-            Self::checked(self.path(name)?)
-        }
-
-        /// Junctions and mounted volumes count as links.
-        fn checked(path: PathBuf) -> io::Result<Self> {
-            let is_directory = fs::symlink_metadata(&path)?.is_dir();
-            if is_directory { Ok(Self(path)) } else { Err(ErrorKind::NotADirectory.into()) }
-        }
-
-        fn path(&self, name: &OsStr) -> io::Result<PathBuf> {
-            match name.to_str() {
-                Some(text) if !fits_windows(text) => Err(ErrorKind::InvalidFilename.into()),
-                _ => Ok(self.0.join(name)),
-            }
-        }
-
-        pub(crate) fn try_clone(&self) -> io::Result<Self> {
-            Ok(Self(self.0.clone()))
-        }
-
-        pub(crate) fn own_status(&self) -> io::Result<Status> {
-            fs::metadata(&self.0).map(|found| convert(&found))
-        }
-
-        pub(crate) fn status(&self, name: &OsStr) -> io::Result<Status> {
-            fs::symlink_metadata(self.path(name)?).map(|found| convert(&found))
-        }
-
-        pub(crate) fn names(&self) -> io::Result<Vec<OsString>> {
-            fs::read_dir(&self.0)?.map(|entry| Ok(entry?.file_name())).collect()
-        }
-
-        pub(crate) fn open_file(&self, name: &OsStr) -> io::Result<File> {
-            if self.status(name)?.kind != Type::File {
-                return Err(ErrorKind::InvalidData.into());
-            }
-            File::open(self.path(name)?)
-        }
-
-        pub(crate) fn create_file(&self, name: &OsStr) -> io::Result<File> {
-            File::create_new(self.path(name)?)
-        }
-
-        pub(crate) fn update_file(&self, name: &OsStr) -> io::Result<File> {
-            File::options().write(true).create(true).truncate(false).open(self.path(name)?)
-        }
-
-        pub(crate) fn create_dir(&self, name: &OsStr) -> io::Result<()> {
-            fs::create_dir(self.path(name)?)
-        }
-
-        pub(crate) fn create_private_dir(&self, name: &OsStr) -> io::Result<()> {
-            self.create_dir(name)
-        }
-
-        pub(crate) fn read_link(&self, name: &OsStr) -> io::Result<Vec<u8>> {
-            Ok(fs::read_link(self.path(name)?)?.into_os_string().into_encoded_bytes())
-        }
-
-        /// Windows needs a privilege to create links, and the type of their target.
-        pub(crate) fn create_link(&self, _: &OsStr, _: &[u8]) -> io::Result<()> {
-            Err(ErrorKind::Unsupported.into())
-        }
-
-        pub(crate) fn rename(&self, name: &OsStr, to: &Self, to_name: &OsStr) -> io::Result<()> {
-            fs::rename(self.path(name)?, to.path(to_name)?)
-        }
-
-        pub(crate) fn exchange(&self, _: &OsStr, _: &Self, _: &OsStr) -> io::Result<()> {
-            Err(ErrorKind::Unsupported.into())
-        }
-
-        pub(super) fn rename_exclusive(&self, _: &OsStr, _: &Self, _: &OsStr) -> io::Result<()> {
-            Err(ErrorKind::Unsupported.into())
-        }
-
-        pub(crate) fn remove_file(&self, name: &OsStr) -> io::Result<()> {
-            fs::remove_file(self.path(name)?)
-        }
-
-        pub(crate) fn remove_dir(&self, name: &OsStr) -> io::Result<()> {
-            fs::remove_dir(self.path(name)?)
-        }
-
-        /// Windows cannot sync a directory; NTFS journals its entries.
-        pub(crate) fn sync(&self) -> io::Result<()> {
-            Ok(())
-        }
-
-        pub(crate) fn sync_file(&self, name: &OsStr) -> io::Result<()> {
-            File::options().write(true).open(self.path(name)?)?.sync_all()
-        }
-
-        pub(crate) fn sync_file_system(&self) -> io::Result<bool> {
-            Ok(false)
-        }
-
-        pub(crate) fn family(&self) -> Family {
-            Family::Other
-        }
-
-        pub(crate) fn space(&self) -> Option<(u64, u64)> {
-            None
-        }
-    }
-
-    pub(crate) fn file_status(file: &File) -> io::Result<Status> {
-        file.metadata().map(|found| convert(&found))
-    }
-
-    /// There is no executable bit.
-    pub(crate) fn set_executable(_: &File, _: bool) -> io::Result<()> {
-        Ok(())
-    }
-
-    /// There are no modes.
-    pub(crate) fn make_private(_: &File) -> io::Result<()> {
-        Ok(())
-    }
-
-    /// A new file inherits the folder's access control list.
-    pub(crate) fn copy_permissions(_: &File, _: &Status) -> io::Result<()> {
-        Ok(())
-    }
-
-    /// Refuses separators, drive letters, streams, device names, and names that Windows trims.
-    fn fits_windows(name: &str) -> bool {
-        let stem = name.split('.').next().unwrap_or(name).trim_end().to_ascii_uppercase();
-        let number = stem.strip_prefix("COM").or_else(|| stem.strip_prefix("LPT"));
-        let is_device = ["CON", "PRN", "AUX", "NUL"].contains(&stem.as_str())
-            || number.is_some_and(|it| it.chars().count() == 1 && it.chars().all(char::is_numeric));
-        let is_forbidden = |character: char| character < ' ' || r#"<>:"/\|?*"#.contains(character);
-        !is_device && !name.ends_with(['.', ' ']) && !name.contains(is_forbidden)
-    }
-
-    fn convert(found: &Metadata) -> Status {
-        let kind = match found.file_type() {
-            it if it.is_symlink() => Type::Symlink,
-            it if it.is_dir() => Type::Directory,
-            it if it.is_file() => Type::File,
-            _ => Type::Special,
-        };
-        let mtime_ns = found.modified().map_or(0, nanoseconds);
-        Status {
-            kind,
-            size: found.len(),
-            inode: 0,
-            mtime_ns,
-            ctime_ns: mtime_ns,
-            mode: 0o666,
-            owner: (0, 0),
-            device: 0,
-            is_mount_point: false,
-        }
-    }
-
-    fn nanoseconds(time: SystemTime) -> i64 {
-        let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
-        since.as_nanos().try_into().unwrap_or(i64::MAX)
-    }
-
-    pub(crate) fn is_illegal_sequence(_: &io::Error) -> bool {
-        false
     }
 }

@@ -36,7 +36,7 @@ pub(crate) struct Volume {
 }
 
 /// Whether `path` is on FUSE or a network file system. Files are replaced there in two renames, so
-/// a write that another program makes in between can be lost. Only Linux reports this.
+/// a write that another program makes in between can be lost.
 #[must_use]
 pub fn may_lose_writes(path: &Path) -> bool {
     Dir::open(path).is_ok_and(|dir| dir.family() == Family::Remote)
@@ -46,10 +46,11 @@ impl Volume {
     /// Examines the file system. Without a marker it writes nothing, and assumes few abilities.
     pub(crate) fn probe(dir: &Dir, device: u64, is_marked: bool) -> Self {
         let family = dir.family();
+        let is_native = family == Family::Native;
         let has_modes =
-            family == Family::Native || (is_marked && stores_modes(dir).unwrap_or(false));
+            cfg!(unix) && (is_native || (is_marked && stores_modes(dir).unwrap_or(false)));
         let has_events = family != Family::Remote;
-        Self { device, has_modes, has_inodes: has_modes && has_events, has_events }
+        Self { device, has_modes, has_inodes: is_native || (has_modes && has_events), has_events }
     }
 
     pub(crate) fn stamp(self, status: &Status) -> Stamp {

@@ -140,6 +140,10 @@ impl Scan<'_> {
         let Some(found) = self.root.volume.found(&entry.status) else {
             return self.skip(path, Reason::Special);
         };
+        if entry.status.is_placeholder && !is_directory {
+            let why = "it is stored online only; make it available offline to sync it";
+            return self.skip(path, Reason::Unreadable(why.to_owned()));
+        }
         if !is_directory {
             return (self.visit)(Scanned::Found(path, found));
         }

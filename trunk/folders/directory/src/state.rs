@@ -38,7 +38,9 @@ pub fn append(path: &Path, bytes: &[u8]) -> Result<(), DiskError> {
     match File::options().append(true).open(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => replace(path, bytes),
         opened => opened
-            .and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_data()))
+            .and_then(|mut file| {
+                file.write_all(bytes).and_then(|()| rhizome_system::sync_data(&file))
+            })
             .map_err(|error| about("write the sync state", error)),
     }
 }

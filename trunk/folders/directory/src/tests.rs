@@ -3,6 +3,8 @@
 mod recovery;
 mod scanning;
 mod watching;
+#[cfg(windows)]
+mod windows;
 mod writing;
 
 use crate::Directory;

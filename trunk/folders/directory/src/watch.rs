@@ -146,6 +146,9 @@ impl Shared {
     fn receive(&self, event: notify::Result<Event>) {
         match event {
             Ok(event) if event.need_rescan() => self.update(|pending| pending.rescan = true),
+            // Windows reports a directory as modified whenever one of its entries changes.
+            Ok(event)
+                if is_windows_write(event.kind) && event.paths.iter().all(|it| it.is_dir()) => {}
             Ok(event) => self.update(|pending| {
                 for path in &event.paths {
                     match path.strip_prefix(&self.top) {
@@ -165,7 +168,8 @@ impl Pending {
     }
 
     fn record(&mut self, local: &Path, kind: EventKind) {
-        let is_written = kind == EventKind::Access(AccessKind::Close(AccessMode::Write));
+        let is_written = kind == EventKind::Access(AccessKind::Close(AccessMode::Write))
+            || is_windows_write(kind);
         let is_data = is_written || matches!(kind, EventKind::Modify(ModifyKind::Data(_)));
         if kind.is_access() && !is_written {
             return;
@@ -191,6 +195,11 @@ impl Pending {
             _ => self.rescan = true,
         }
     }
+}
+
+/// Windows has no event for a closed file, and FAT has no change time that would show a write.
+fn is_windows_write(kind: EventKind) -> bool {
+    cfg!(windows) && kind == EventKind::Modify(ModifyKind::Any)
 }
 
 fn parse(local: &Path) -> Option<RelPath> {

@@ -45,12 +45,17 @@ impl Writer<'_> {
             let parent = self.vacancy(path)?;
             area.rename_new(&name, &parent.dir, path.name().as_ref())
                 .map_err(|error| self.not_created(&parent, error))?;
+            parent.dir.adopt(path.name().as_ref(), &area);
             self.added(&parent, path.name());
             return self.arrived(&parent, path.name().as_ref(), &staged);
         };
         let target = self.target(path, expected)?;
         let old = &target.entry.status;
-        if self.root.volume.has_modes && (staged.kind, old.kind) == (Type::File, Type::File) {
+        let are_files = (staged.kind, old.kind) == (Type::File, Type::File);
+        if are_files {
+            area.copy_extras(&name, &target.parent.dir, &target.entry.name).map_err(failed)?;
+        }
+        if self.root.volume.has_modes && are_files {
             let file = area.open_file(&name).map_err(unavailable)?;
             platform::copy_permissions(&file, old).map_err(failed)?;
             if is_private {
@@ -61,12 +66,14 @@ impl Writer<'_> {
         let staged = area.status(&name).map_err(unavailable)?;
         self.unsynced.changed(&target.parent);
         // Recovery tells the two sides of an exchange apart by their inodes.
-        if !(self.root.volume.has_inodes && self.exchange(&area, id, &staged, &target)?) {
+        let may_exchange = cfg!(unix) && self.root.volume.has_inodes;
+        if !(may_exchange && self.exchange(&area, id, &staged, &target)?) {
             let (displaced, record) = self.displace(&target, Intent::MoveAside(id))?;
             let moved = area.rename_new(&name, &target.parent.dir, &target.entry.name);
             moved
                 .map_err(|error| self.put_back(&displaced, &record, &target, not_created(error)))?;
             self.displaced.keep(record);
+            target.parent.dir.adopt(&target.entry.name, &area);
         }
         self.arrived(&target.parent, &target.entry.name, &staged)
     }

@@ -210,6 +210,12 @@ pub trait Disk {
     /// Fails if they cannot be listed.
     fn displaced(&mut self) -> Result<Vec<Displaced>, DiskError>;
 
+    /// Whether a file's modification time may lag behind its writes, as on Windows. The engine then
+    /// hashes each displaced file before it discards it.
+    fn may_hide_writes(&self) -> bool {
+        false
+    }
+
     /// The space that is left on the disk, if that is known.
     fn free_bytes(&mut self) -> Option<u64> {
         None

@@ -133,7 +133,9 @@ pub(crate) fn find(caller: &Caller, wanted: &str) -> Result<Known, ApiError> {
 
 pub(crate) fn is_directory_of(entry: &Entry, text: &str) -> bool {
     let path = Path::new(text);
-    path.is_absolute() && (path == entry.dir || path.canonicalize().is_ok_and(|it| it == entry.dir))
+    let dir = rhizome_home::platform::plain_path(entry.dir.clone());
+    path.is_absolute()
+        && (path == dir || rhizome_home::platform::real_path(path).is_ok_and(|it| it == dir))
 }
 
 impl Known {

@@ -80,7 +80,9 @@ impl List {
     /// Chooses the oldest version that is safe. A release that reads only version 1 would sync
     /// every directory both ways, would mix vaults, and would upload the pod's folder.
     pub fn choose_version(&mut self, pod: &Path) {
-        let canonical = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        let canonical = |path: &Path| {
+            rhizome_home::platform::real_path(path).unwrap_or_else(|_| path.to_owned())
+        };
         let pod = canonical(pod);
         let is_new = |it: &Entry| {
             !it.mode.is_two_way() || it.separate_notes || pod.starts_with(canonical(&it.dir))
@@ -106,7 +108,8 @@ impl List {
         }
         for entry in &self.folders {
             // A parent may have become a link since the entry was added.
-            let dir = entry.dir.canonicalize().unwrap_or_else(|_| entry.dir.clone());
+            let dir =
+                rhizome_home::platform::real_path(&entry.dir).unwrap_or_else(|_| entry.dir.clone());
             let remove = entry.remove_command();
             if entry.is_same_folder(new) && dir == new.dir {
                 return Ok(Some(entry));

@@ -1,16 +1,10 @@
 //! File permissions and times, which differ between systems.
 
-use std::fs::{File, Metadata};
+use std::fs::Metadata;
 use std::io;
 use std::path::Path;
 
-/// Creates a new file for its owner only. On Windows it inherits the folder's access list.
-pub(crate) fn create_private(path: &Path) -> io::Result<File> {
-    let mut options = File::options();
-    #[cfg(unix)]
-    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-    options.write(true).create_new(true).open(path)
-}
+pub(crate) use rhizome_home::platform::create_private_file as create_private;
 
 /// Replaces a file atomically with the one that `write` creates. It keeps its owner, also if root
 /// replaces it.

@@ -23,7 +23,6 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::net::TcpListener;
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 
@@ -133,7 +132,7 @@ impl Running {
             let message = format!("cannot listen on {}: {error}", settings.address);
             ApiError::new(Problem::ADDRESS, message)
         };
-        let socket = TcpListener::bind(settings.address).await.map_err(failed)?;
+        let socket = rhizome_net::listen_tcp(settings.address).await.map_err(failed)?;
         let address = socket.local_addr().map_err(failed)?;
         let certificate = Arc::new(block_in_place(|| certificate::open(node.dir(), settings))?);
         let host_check = from_fn_with_state(Arc::clone(&certificate), check_host);

@@ -64,7 +64,7 @@ pub(super) fn pack(
         }
     }
     zip.finish()?.flush()?;
-    draft.as_file().sync_all()?;
+    rhizome_home::platform::sync_file(draft.as_file())?;
     draft.persist_noclobber(to).map(drop).map_err(|refused| refused.error)
 }
 

@@ -65,7 +65,7 @@ impl Attachments {
             for line in self.by_link.values() {
                 writeln!(file, "{}", serde_json::to_string(line)?)?;
             }
-            file.into_inner()?.sync_all()
+            rhizome_home::platform::sync_file(&file.into_inner()?)
         };
         let file = BufWriter::new(target.create(NAME)?.0);
         write(file).map_err(|error: io::Error| unwritten(NAME.as_ref(), &error))

@@ -355,7 +355,7 @@ impl<'a> Copier<'a> {
         }
         let may_link = !self.is_space && !self.target.is_archive();
         if entry.kind == Kind::Symlink && may_link && entry.bytes < PATH_BYTES_MAX as u64 {
-            file.sync_all().map_err(failed)?;
+            rhizome_home::platform::sync_file(&file).map_err(failed)?;
             self.links.push(name.clone());
         } else {
             self.target.sync_later(&name);

@@ -236,7 +236,8 @@ async fn write(
         }
         offset += line.len() as u64 + 1;
     }
-    lines.into_inner().map_err(|error| failed(error.into_error()))?.sync_all().map_err(failed)?;
+    let file = lines.into_inner().map_err(|error| failed(error.into_error()))?;
+    rhizome_home::platform::sync_file(&file).map_err(failed)?;
     if let (0, Some(name)) = (offset, request.collection.or(request.app)) {
         let message = format!("cannot export `{name}`: it has no documents");
         return Err(ApiError::new(Problem::NOT_FOUND, message).hint("rhizome data ls"));

@@ -29,7 +29,8 @@ pub(super) fn write(target: &mut Target, done: &Exported) -> Result<(), ApiError
     let (notes, tables) = (inside(target, NOTES), inside(target, TABLES));
     let text = text(done, &notes, &tables, &|name| target.place(name).exists());
     let (mut file, name) = target.create(NAME)?;
-    let written = file.write_all(text.as_bytes()).and_then(|()| file.sync_all());
+    let written =
+        file.write_all(text.as_bytes()).and_then(|()| rhizome_home::platform::sync_file(&file));
     written.map_err(|error| unwritten(name.as_ref(), &error))
 }
 

@@ -206,7 +206,8 @@ impl Target {
     /// Gives a file that is on this disk already its place. Returns what it is called there.
     pub(super) fn take(&mut self, from: &Path, path: &str) -> Result<String, ApiError> {
         let (_, name) = self.create(path)?;
-        fs::rename(from, self.place(&name)).map_err(|error| unwritten(&self.to, &error))?;
+        rhizome_home::platform::rename(from, self.place(&name))
+            .map_err(|error| unwritten(&self.to, &error))?;
         Ok(name)
     }
 
@@ -276,7 +277,9 @@ impl Target {
             }
             names.push(name);
         }
-        names.iter().try_for_each(|name| fs::rename(self.place("").join(name), self.to.join(name)))
+        names.iter().try_for_each(|name| {
+            rhizome_home::platform::rename(self.place("").join(name), self.to.join(name))
+        })
     }
 }
 

@@ -103,7 +103,7 @@ impl Blocks {
             let mut file = File::create(&draft)?;
             file.write_all(bytes)?;
             if durable {
-                file.sync_all()?;
+                rhizome_home::platform::sync_file(&file)?;
             }
             fs::rename(draft, self.path(&cid))
         })?;

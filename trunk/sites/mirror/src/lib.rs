@@ -144,7 +144,7 @@ async fn listen(
     let failed = |error: std::io::Error| {
         ApiError::new(Problem::ADDRESS, format!("cannot listen on {address}")).caused_by(&error)
     };
-    let listener = TcpListener::bind(address).await.map_err(failed)?;
+    let listener = rhizome_net::listen_tcp(address).await.map_err(failed)?;
     let local = format!("http://{}", listener.local_addr().map_err(failed)?).parse().ok();
     let url = options.url.clone().or(local.filter(|_| invite.origin.is_loopback()));
     let url = url.ok_or_else(|| {

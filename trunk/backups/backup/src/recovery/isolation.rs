@@ -18,7 +18,9 @@ impl<'a> Isolation<'a> {
             let message = "cannot restore an earlier date into a pod that has an identity";
             return Err(ApiError::new(Problem::EXISTS, message).hint("use a new pod: --dir NEW"));
         }
-        let created = block_in_place(|| File::create(&marker).and_then(|file| file.sync_all()));
+        let created = block_in_place(|| {
+            File::create(&marker).and_then(|file| rhizome_home::platform::sync_file(&file))
+        });
         created.map_err(|error| ApiError::from_error(Problem::LOCAL_FILE, &error))?;
         Ok(Self(node))
     }

@@ -128,7 +128,10 @@ impl Folder {
         let folders: BTreeSet<&Path> = paths.iter().filter_map(|path| path.parent()).collect();
         let mut changed: Vec<_> = folders.into_iter().map(Path::to_owned).collect();
         create_dirs(&changed)?;
-        staged.iter().zip(&paths).try_for_each(|(from, to)| fs::rename(from, to))?;
+        staged
+            .iter()
+            .zip(&paths)
+            .try_for_each(|(from, to)| rhizome_home::platform::rename(from, to))?;
         changed.push(self.device());
         sync_paths(&self.owner, &changed)
     }

@@ -14,7 +14,6 @@ use rhizome_home::platform::private_temp_dir;
 use std::error::Error;
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::time::{Duration, Instant};
 use std::{env, fs};
 use tempfile::TempDir;
@@ -152,13 +151,11 @@ fn ended_as<'a>(before: &str, new: &'a str) -> &'a str {
 /// Returns when the person's editor has ended.
 fn open_in_editor(file: &Path) -> Result<(), ApiError> {
     let editor = VARIABLES.iter().filter_map(env::var_os).find(|editor| !editor.is_empty());
-    let editor = editor.ok_or_else(|| {
+    let editor = editor.or_else(|| cfg!(windows).then(|| "notepad".into())).ok_or_else(|| {
         ApiError::new(Problem::USAGE, "cannot open an editor: EDITOR is not set")
             .hint("export EDITOR=nano")
     })?;
-    // Through the shell, because the variable may hold flags, too. Ctrl-C is the editor's.
-    let command = format!("trap : INT; {} \"$1\"", editor.to_string_lossy());
-    let status = Command::new("sh").args(["-c", &command, "sh"]).arg(file).status();
+    let status = crate::platform::editor_command(&editor.to_string_lossy(), file).status();
     if status.map_err(failed)?.success() {
         return Ok(());
     }

@@ -139,7 +139,9 @@ pub(super) fn selection(paths: &[String], dir: Option<&Path>) -> Result<Vec<Stri
 
 /// Resolves links and `..` as far as the absolute `path` exists.
 pub(super) fn resolve(path: &Path) -> PathBuf {
-    let existing = path.ancestors().find_map(|start| Some((start, start.canonicalize().ok()?)));
+    let existing = path
+        .ancestors()
+        .find_map(|start| Some((start, rhizome_home::platform::real_path(start).ok()?)));
     let Some((start, mut real)) = existing else { return path.to_owned() };
     real.extend(path.components().skip(start.components().count()));
     real

@@ -95,7 +95,8 @@ fn local_zone() -> Option<TimeZone> {
             let name = name.trim_start_matches(':');
             TimeZone::get(name).or_else(|_| TimeZone::posix(name)).ok().or_else(|| from_file(name))
         }
-        Err(_) => from_file("/etc/localtime").or(cfg!(unix).then_some(TimeZone::UTC)),
+        Err(_) if cfg!(windows) => TimeZone::try_system().ok(),
+        Err(_) => from_file("/etc/localtime").or(Some(TimeZone::UTC)),
     }
 }
 

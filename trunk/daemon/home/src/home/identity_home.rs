@@ -63,7 +63,7 @@ impl IdentityHome {
     pub fn delete(&self) -> Result<(), HomeError> {
         let dropped = self.dir.join("store.dropped");
         // There may be none any more.
-        let _ = fs::rename(self.store_dir(), &dropped);
+        let _ = rhizome_store::rename(self.store_dir(), &dropped);
         for path in [&dropped, &self.store_dir(), &self.dir] {
             match fs::remove_dir_all(path) {
                 Err(source) if source.kind() != io::ErrorKind::NotFound => {
@@ -76,7 +76,7 @@ impl IdentityHome {
     }
 
     pub(super) fn move_to(&self, other: Self) -> Result<Self, HomeError> {
-        let moved = fs::rename(&self.dir, &other.dir);
+        let moved = rhizome_store::rename(&self.dir, &other.dir);
         moved.map_err(|source| HomeError::File { path: self.dir.clone(), source })?;
         other.sync_name();
         Ok(other)

@@ -36,7 +36,7 @@ impl Home {
             target.delete().map_err(io::Error::other)?;
         }
         target.dir.parent().map_or(Ok(()), create_private_folder)?;
-        fs::rename(&draft.dir, &target.dir)
+        rhizome_store::rename(&draft.dir, &target.dir)
     }
 
     /// Replaces the transport key with the one that all nodes share.

@@ -62,3 +62,15 @@ async fn a_folder_has_one_socket_however_it_is_spelt() {
         assert_eq!(claim(dir).await.err().unwrap().kind(), io::ErrorKind::AddrInUse);
     }
 }
+
+#[test]
+fn a_pod_in_the_roaming_profile_is_found_unless_there_is_a_local_one() {
+    let top = tempfile::tempdir().unwrap();
+    let (local, roaming) = (top.path().join("Local"), top.path().join("Roaming"));
+    for (created, expected) in
+        [("Roaming", &local), ("Roaming/run", &roaming), ("Local", &roaming), ("Local/run", &local)]
+    {
+        std::fs::create_dir(top.path().join(created)).unwrap();
+        assert_eq!(super::local_unless_roaming(&local, &roaming), expected, "{created}");
+    }
+}

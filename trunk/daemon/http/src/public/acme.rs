@@ -11,7 +11,6 @@ use rhizome_host::{certificates, domains};
 use rhizome_node::{Node, PodError, PodOptions, PodSettings};
 use std::fmt;
 use std::sync::Arc;
-use tokio::net::TcpListener;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert};
@@ -67,7 +66,7 @@ pub(super) fn resolver(node: &Node, fallback: Option<Resolver>) -> Option<Resolv
 /// Starts the plain HTTP listener, if it is configured.
 pub(crate) async fn listen(node: &Node) -> Result<(), PodError> {
     let Some(address) = node.settings().http else { return Ok(()) };
-    let listener = TcpListener::bind(address).await;
+    let listener = rhizome_net::listen_tcp(address).await;
     let listener = listener
         .map_err(|error| invalid("http", format!("cannot listen on {address}: {error}")))?;
     let routes = Router::new().route("/.well-known/acme-challenge/{token}", get(challenge));

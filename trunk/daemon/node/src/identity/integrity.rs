@@ -201,7 +201,7 @@ fn save_index(folder: &Path, name: &str, how: Discard) -> io::Result<()> {
     let _ = fs::remove_dir_all(&partial);
     match how {
         Discard::Delete => {
-            fs::rename(&index, &to)?;
+            rhizome_store::rename(&index, &to)?;
             create_private_folder(&index)?;
         }
         Discard::Empty => {
@@ -213,7 +213,7 @@ fn save_index(folder: &Path, name: &str, how: Discard) -> io::Result<()> {
                 let _ = fs::remove_dir_all(&partial);
                 return Err(error);
             }
-            fs::rename(&partial, &to)?;
+            rhizome_store::rename(&partial, &to)?;
         }
     }
     sync_folder(&kept)?;

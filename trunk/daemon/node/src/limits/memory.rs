@@ -1,6 +1,7 @@
-//! Compares the memory use of the process with its limit. Only Linux is measured.
+//! Compares the memory use of the process with its limit.
 
 use super::lock;
+use rhizome_home::platform::{memory_total, memory_used};
 use std::fs::read_to_string;
 use std::path::Path;
 use std::sync::Mutex;
@@ -46,8 +47,7 @@ impl Memory {
             return *pressure;
         }
         *due = now + SAMPLE_INTERVAL;
-        // File-backed pages are left out, because the kernel can reclaim them.
-        if let Some(used) = read_size("/proc/self/status", "RssAnon:") {
+        if let Some(used) = memory_used() {
             metrics::gauge!("rhizome_memory_bytes").set(used as f64);
             metrics::gauge!("rhizome_memory_limit_bytes").set(limit as f64);
             *pressure = Pressure::of(used, limit);
@@ -59,7 +59,7 @@ impl Memory {
 fn system_limit() -> Option<u64> {
     let membership = read_to_string("/proc/self/cgroup").unwrap_or_default();
     let cgroup = cgroup_limit(Path::new("/sys/fs/cgroup"), &membership);
-    cgroup.into_iter().chain(read_size("/proc/meminfo", "MemTotal:")).min()
+    cgroup.into_iter().chain(memory_total()).min()
 }
 
 /// The lowest limit of the process's version 2 cgroup and its ancestors.
@@ -67,12 +67,6 @@ fn cgroup_limit(root: &Path, membership: &str) -> Option<u64> {
     let own = Path::new(membership.lines().find_map(|line| line.strip_prefix("0::/"))?);
     let limit = |group| read_to_string(root.join(group).join("memory.max")).ok();
     own.ancestors().filter_map(|group| limit(group)?.trim().parse().ok()).min()
-}
-
-fn read_size(path: &str, label: &str) -> Option<u64> {
-    let text = read_to_string(path).ok()?;
-    let value = text.lines().find_map(|line| line.strip_prefix(label))?;
-    Some(value.strip_suffix("kB")?.trim().parse::<u64>().ok()? << 10)
 }
 
 #[cfg(test)]

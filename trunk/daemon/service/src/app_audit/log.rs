@@ -60,7 +60,7 @@ impl AuditLog {
         let path = self.folder.join(CURRENT);
         rhizome_store::create_private_folder(&self.folder)?;
         if fs::metadata(&path).is_ok_and(|file| file.len() >= self.file_bytes_max) {
-            fs::rename(&path, self.folder.join(PREVIOUS))?;
+            rhizome_home::platform::rename(&path, self.folder.join(PREVIOUS))?;
         }
         // The line break comes first, to separate the entry from a torn one.
         let line = format!("\n{}", serde_json::to_string(entry)?);

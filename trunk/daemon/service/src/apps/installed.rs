@@ -71,7 +71,7 @@ pub fn put_back(dir: &Path) -> io::Result<()> {
         if folder(dir, name).exists() {
             remove(&entry)?;
         } else {
-            fs::rename(&entry, folder(dir, name))?;
+            rhizome_store::rename(&entry, folder(dir, name))?;
         }
     }
     Ok(())
@@ -107,7 +107,11 @@ fn source_note(dir: &Path, name: &str) -> PathBuf {
 }
 
 fn source(from: &Path) -> String {
-    from.canonicalize().as_deref().unwrap_or(from).to_string_lossy().into_owned()
+    rhizome_home::platform::real_path(from)
+        .as_deref()
+        .unwrap_or(from)
+        .to_string_lossy()
+        .into_owned()
 }
 
 /// Copies the files of `from`. Those that an app of this name had before stay until all are here.
@@ -162,16 +166,16 @@ fn replace(dir: &Path, name: &str, from: &Path) -> io::Result<()> {
         fs::create_dir_all(to.parent().unwrap_or(&new))?;
         let mut copy = File::create(&to)?;
         io::copy(&mut File::open(file.path())?, &mut copy)?;
-        copy.sync_all()
+        rhizome_store::sync_file(&copy)
     })?;
     remove(&old)?;
     let here = folder(dir, name);
     if here.exists() {
-        fs::rename(&here, &old)?;
+        rhizome_store::rename(&here, &old)?;
     }
-    if let Err(error) = fs::rename(&new, &here) {
+    if let Err(error) = rhizome_store::rename(&new, &here) {
         // Whatever that was, the app keeps what it had.
-        let _ = fs::rename(&old, &here);
+        let _ = rhizome_store::rename(&old, &here);
         return Err(error);
     }
     fs::write(source_note(dir, name), source(from))?;

@@ -125,11 +125,11 @@ fn permissions(node: &Node, home: Option<&IdentityHome>) -> Vec<Finding> {
     for file in &files {
         let shown = file.display();
         match platform::is_open_to_others(file) {
-            Ok(Some(true)) => findings.push(bad(
+            Ok(true) => findings.push(bad(
                 FindingLevel::Problem,
                 WHAT,
                 format!("other users can read {shown}"),
-                &format!("chmod go-rwx \"{shown}\""),
+                &restricting_command(file),
             )),
             Ok(_) => {}
             Err(error) => findings.push(bad(
@@ -144,6 +144,17 @@ fn permissions(node: &Node, home: Option<&IdentityHome>) -> Vec<Finding> {
         findings.push(ok(WHAT, "readable only by their owner"));
     }
     findings
+}
+
+/// The command that closes a file to other users.
+fn restricting_command(file: &std::path::Path) -> String {
+    let shown = file.display();
+    if !cfg!(windows) {
+        return format!("chmod go-rwx \"{shown}\"");
+    }
+    let user = std::env::var("USERNAME").unwrap_or_default();
+    let inheritance = if file.is_dir() { "(OI)(CI)" } else { "" };
+    format!("icacls \"{shown}\" /inheritance:r /grant:r \"{user}:{inheritance}F\"")
 }
 
 /// A store that has failed looks whole, and takes nothing until it is opened again.

@@ -3,7 +3,6 @@
 use super::Fixture;
 use rhizome_folder::{Disk, StageId};
 use std::fs;
-use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 
 /// The start of a displaced file's name: version 1, id 0x2a, 3 bytes.
@@ -24,7 +23,8 @@ impl Crash {
         folder.stage("new");
         folder.write(".rhizome/displaced/paths", include_str!("../../fixtures/paths-v1.bin"));
         let staged = folder.top.join(".rhizome/tmp/0000000000000001");
-        let intent = intent.replace("INODE", &format!("{:x}", staged.metadata().unwrap().ino()));
+        let intent = intent
+            .replace("INODE", &format!("{:x}", rhizome_system::last_change(&staged).unwrap().file));
         let displaced = folder.top.join(format!(".rhizome/displaced/{NAME}-{intent}"));
         Self { file: folder.top.join("d/a"), folder, staged, displaced }
     }

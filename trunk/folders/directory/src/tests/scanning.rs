@@ -6,8 +6,8 @@ use rhizome_files::Kind;
 use rhizome_folder::{Disk, DiskError, Source};
 use std::fs;
 use std::ops::ControlFlow;
-use std::os::unix::fs::symlink;
-use std::os::unix::net::UnixListener;
+#[cfg(unix)]
+use std::os::unix::{fs::symlink, net::UnixListener};
 
 #[test]
 fn the_marker_matches_its_fixture_and_other_contents_are_refused() {
@@ -68,8 +68,10 @@ fn a_scratch_file_returns_its_bytes_and_has_no_name() {
     scratch.write(0, b"one").unwrap();
     scratch.read(4096, &mut buffer).unwrap();
     assert_eq!(&buffer, b"two");
-    assert_eq!(folder.outside.read_dir().unwrap().count(), 0);
+    // Windows removes the name when the file is closed.
+    assert_eq!(folder.outside.read_dir().unwrap().count(), usize::from(cfg!(windows)));
     scratch.clear();
+    assert_eq!(folder.outside.read_dir().unwrap().count(), 0);
     scratch.read(0, &mut buffer).unwrap_err();
 }
 
@@ -84,6 +86,7 @@ fn the_state_is_appended_and_replaced() {
 }
 
 #[test]
+#[cfg(unix)]
 fn a_scan_follows_no_link_and_explains_what_it_skips() {
     let mut folder = Fixture::new();
     folder.write("d/a", "text");
@@ -179,6 +182,7 @@ fn the_ignore_file_has_the_meaning_of_a_gitignore() {
 }
 
 #[test]
+#[cfg(unix)]
 fn unreadable_rules_stop_scans_instead_of_exposing_ignored_files() {
     let mut folder = Fixture::new();
     folder.write("secret", "text");

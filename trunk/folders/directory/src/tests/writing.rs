@@ -4,8 +4,9 @@ use super::{Fixture, path};
 use crate::remove_marker;
 use rhizome_files::Kind;
 use rhizome_folder::{Attributes, Disk, DiskError, StageId};
-use std::fs::{self, File, Permissions};
+use std::fs::{self, File};
 use std::io::{self, Read, Write};
+#[cfg(unix)]
 use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 
 #[test]
@@ -19,11 +20,15 @@ fn a_placed_file_has_its_attributes_and_the_stamp_that_a_scan_finds() {
     folder.disk.flush().unwrap();
     assert_eq!(folder.disk.is_staged(id), Ok(false));
     assert_eq!(folder.disk.stat(&path("a/b/c")), Ok(Some(placed)));
-    assert_eq!((placed.executable, placed.stamp.mtime_ns), (Some(true), 1_700_000_000_123_000_000));
+    assert_eq!(
+        (placed.executable, placed.stamp.mtime_ns),
+        (cfg!(unix).then_some(true), 1_700_000_000_123_000_000)
+    );
     assert_eq!(folder.text("a/b/c"), "text");
 }
 
 #[test]
+#[cfg(unix)]
 fn a_replaced_file_keeps_its_permissions() {
     let mut folder = Fixture::new();
     let cases = [
@@ -35,7 +40,7 @@ fn a_replaced_file_keeps_its_permissions() {
     ];
     folder.write("a", "text");
     for (old, executable, new) in cases {
-        fs::set_permissions(folder.top.join("a"), Permissions::from_mode(old)).unwrap();
+        fs::set_permissions(folder.top.join("a"), fs::Permissions::from_mode(old)).unwrap();
         let id = folder.try_stage(Kind::File, executable, "new").unwrap();
         let expected = folder.expected("a");
         let placed = folder.disk.place(id, &path("a"), Some(expected)).unwrap();
@@ -45,6 +50,7 @@ fn a_replaced_file_keeps_its_permissions() {
 }
 
 #[test]
+#[cfg(unix)]
 fn other_users_cannot_read_staged_or_displaced_files() {
     let mut folder = Fixture::new();
     folder.write("a", "old");
@@ -52,6 +58,39 @@ fn other_users_cannot_read_staged_or_displaced_files() {
     for name in [".rhizome", ".rhizome/tmp", ".rhizome/displaced"] {
         assert_eq!(folder.top.join(name).metadata().unwrap().mode() & 0o077, 0, "{name}");
     }
+}
+
+#[test]
+#[cfg(any(target_os = "linux", target_os = "macos"))]
+fn a_replaced_file_keeps_its_extended_attributes() {
+    use rustix::fs::{XattrFlags, getxattr, setxattr};
+    let mut folder = Fixture::new();
+    folder.write("a", "old");
+    let (file, mut tags) = (folder.top.join("a"), [0_u8; 3]);
+    setxattr(&file, "user.xdg.tags", b"tax", XattrFlags::empty()).unwrap();
+    let placed = folder.replace("a", "new");
+    assert_eq!(folder.disk.stat(&path("a")), Ok(Some(placed)));
+    getxattr(&file, "user.xdg.tags", &mut tags[..]).unwrap();
+    assert_eq!((&tags, folder.text("a").as_str()), (b"tax", "new"));
+}
+
+/// An encrypted container is edited this way.
+#[test]
+fn an_edit_that_keeps_the_size_and_the_time_is_not_replaced() {
+    let mut folder = Fixture::new();
+    folder.write("a", "old");
+    let (id, expected, file) = (folder.stage("new"), folder.expected("a"), folder.top.join("a"));
+    let modified = file.metadata().unwrap().modified().unwrap();
+    // The clock must tick between the two writes.
+    let has_ticked = (0..100_000).any(|_| {
+        folder.write("a", "own");
+        File::options().write(true).open(&file).unwrap().set_modified(modified).unwrap();
+        folder.stamp("a") != expected.stamp
+    });
+    assert!(has_ticked);
+    assert_eq!(folder.stamp("a").mtime_ns, expected.stamp.mtime_ns);
+    assert_eq!(folder.disk.place(id, &path("a"), Some(expected)), Err(DiskError::Changed));
+    assert_eq!(folder.text("a"), "own");
 }
 
 #[test]
@@ -87,6 +126,7 @@ fn nothing_unexpected_is_overwritten_or_removed() {
 }
 
 #[test]
+#[cfg(unix)]
 fn no_write_goes_through_a_link() {
     let mut folder = Fixture::new();
     let secret = folder.outside.join("secret");
@@ -121,6 +161,7 @@ fn a_late_write_to_a_displaced_file_survives_a_restart_and_the_folder_s_removal(
     folder.replace("d/open", "new");
     folder.disk.remove(&path("gone"), expected).unwrap();
     editor.write_all(b" and late").unwrap();
+    drop(editor);
 
     folder.restart();
     assert_eq!(folder.displaced(), ["d/open: old and late", "gone: deleted"]);
@@ -207,6 +248,7 @@ fn a_large_batch_is_flushed_and_the_log_of_paths_shrinks() {
 }
 
 #[test]
+#[cfg(unix)]
 fn a_program_that_appends_during_replacements_loses_no_line() {
     const LINES: usize = 2000;
     let mut folder = Fixture::new();

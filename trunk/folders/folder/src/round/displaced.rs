@@ -96,6 +96,9 @@ impl Round<'_> {
         if self.now_ms < until_ms {
             return Ok(Some(until_ms.min(self.now_ms + MINUTE_MS)));
         }
+        if self.disk.may_hide_writes() && self.differs(file, watch.version)? {
+            watch.version = self.save_displaced(file, watch.version)?;
+        }
         let is_changed = watch.stamp != file.expected.stamp;
         let is_in_history = match self.store.lookup(watch.version)? {
             Lookup::Found(version) => version.size == 0 || self.store.keeps_content(&version)?,
@@ -113,6 +116,14 @@ impl Round<'_> {
             self.disk.flush().map_err(|_| Failure::Changed)?;
         }
         Ok(None)
+    }
+
+    /// Whether the file's contents are known not to be those of `version`.
+    fn differs(&mut self, file: &Displaced, version: VersionId) -> Result<bool, Failure> {
+        let Some(version) = self.version(version)? else { return Ok(false) };
+        let Displaced { id, path, found, .. } = file;
+        let local = LocalFile { source: Source::Displaced(*id), path, found: *found };
+        Ok(local.hash(self.disk, self.observer)? != version.sha256)
     }
 
     /// The id derives from the contents, so saving them again after a crash adds nothing.

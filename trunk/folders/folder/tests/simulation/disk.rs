@@ -275,6 +275,10 @@ impl Disk for Handle<'_> {
         })
     }
 
+    fn may_hide_writes(&self) -> bool {
+        self.world.borrow().devices[self.device].volume.files().format.hides_writes
+    }
+
     fn discard(&mut self, id: DisplacedId) -> Result<(), DiskError> {
         self.change(Operation::Discard(id)).map(drop)
     }

@@ -15,6 +15,8 @@ pub struct Format {
     pub folds_case: bool,
     /// As on FAT: timestamps of two seconds, no ctime and no executable bit.
     pub coarse: bool,
+    /// As on Windows: a write may leave the modification time as it was.
+    pub hides_writes: bool,
 }
 
 impl Format {

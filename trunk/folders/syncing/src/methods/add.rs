@@ -241,7 +241,7 @@ fn check_unambiguous(
 
 /// The canonical form of a path whose last components need not exist.
 fn resolve(path: &Path) -> io::Result<PathBuf> {
-    match (path.canonicalize(), path.parent().zip(path.file_name())) {
+    match (rhizome_home::platform::real_path(path), path.parent().zip(path.file_name())) {
         // A dangling link could later lead into another folder.
         (Err(error), Some((parent, name)))
             if error.kind() == ErrorKind::NotFound && !path.is_symlink() =>

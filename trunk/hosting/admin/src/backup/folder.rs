@@ -158,7 +158,7 @@ impl Draft for FolderDraft {
 
     fn end(&mut self, entry: &mut Entry) -> Result<(), ApiError> {
         let (path, file) = self.file.take().expect("a file was begun");
-        file.sync_all().map_err(failed("sync", &path))?;
+        rhizome_home::platform::sync_file(&file).map_err(failed("sync", &path))?;
         read_checked(&path, entry, &mut io::sink())
     }
 
@@ -178,12 +178,13 @@ impl Draft for FolderDraft {
         let (staging, path) = (self.staging.path(), self.folder.join(name));
         finish_folders(manifest, &staging.join(DATA))
             .and_then(|()| write_private(&staging.join(MANIFEST), &manifest.to_bytes()))
-            .and_then(|()| fs::rename(staging, &path))
+            .and_then(|()| rhizome_home::platform::rename(staging, &path))
             .and_then(|()| sync_folder(&self.folder))
             .map_err(failed("create", &path))?;
         for old in expired.iter().map(|name| self.folder.join(name)) {
             // Renamed first, so that an interruption leaves no partial backup.
-            let deleted = fs::rename(&old, staging).and_then(|()| remove(staging));
+            let deleted =
+                rhizome_home::platform::rename(&old, staging).and_then(|()| remove(staging));
             deleted.map_err(failed("delete the old backup", &old))?;
         }
         Ok(None)

@@ -133,7 +133,7 @@ impl Unpacker<'_> {
             let (path, entry) = (self.to.join(name), &manifest.files[*name]);
             let mut file = create_private(&path).map_err(failed("create", &path))?;
             self.store.read(self.name, name, entry, &mut file)?;
-            file.sync_all().map_err(failed("sync", &path))?;
+            rhizome_home::platform::sync_file(&file).map_err(failed("sync", &path))?;
             self.done = (self.done.0 + 1, self.done.1 + entry.bytes);
             (self.progress)("files restored", self.done.0, self.done.1);
         }
@@ -157,7 +157,8 @@ fn check_empty(dir: &Path, may_resume: bool) -> Result<(), ApiError> {
 fn move_contents(from: &Path, to: &Path) -> Result<(), ApiError> {
     let names = names(from).map_err(failed("read", from))?;
     for name in names.iter().filter(|name| !IGNORED.contains(&name.as_str())) {
-        fs::rename(from.join(name), to.join(name)).map_err(failed("write to", to))?;
+        rhizome_home::platform::rename(from.join(name), to.join(name))
+            .map_err(failed("write to", to))?;
     }
     sync_folder(to).map_err(failed("sync", to))
 }

@@ -8,8 +8,8 @@ use rhizome_host::records::problem_of;
 use rhizome_node::order::RESTORED_NOTE;
 use rhizome_records::{FileRecords, Records};
 use rhizome_store::{INDEX_FOLDER, create_private_folder, sync_folder};
+use std::io;
 use std::path::Path;
-use std::{fs, io};
 
 /// A Fediverse account's app sessions are the record `social/accounts/ID/tokens`.
 const ACCOUNTS: &str = "social/accounts/";
@@ -95,7 +95,7 @@ fn empty(folder: &Path) -> io::Result<()> {
     let dropped = folder.with_extension("dropped");
     if folder.exists() {
         remove(&dropped)?;
-        fs::rename(folder, &dropped)?;
+        rhizome_home::platform::rename(folder, &dropped)?;
     } else if !dropped.exists() {
         return Ok(());
     }

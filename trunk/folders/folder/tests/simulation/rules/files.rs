@@ -111,6 +111,28 @@ fn a_write_to_a_displaced_file_is_merged_and_the_file_goes_after_ten_minutes() {
 }
 
 #[test]
+fn a_write_that_a_displaced_file_s_time_hides_is_saved_before_the_file_goes() {
+    let mut rig = Rig::with(["a"]);
+    rig.files(DESK).format.hides_writes = true;
+    rig.write(LAPTOP, "a", &[1, 2, 3]);
+    rig.sync();
+    rig.pass(600_000);
+    rig.write(LAPTOP, "a", &[4, 2, 3]);
+    rig.sync();
+    for (_, _, node) in rig.files(DESK).displaced.values_mut() {
+        let edited = contents(&[1, 2, 5], false);
+        assert_eq!(edited.len(), node.contents.len());
+        node.contents = edited.into();
+    }
+    for _ in 0..2 {
+        rig.pass(600_000);
+        rig.sync();
+    }
+    assert_eq!(rig.read(LAPTOP, "a"), Some(vec![4, 2, 5]));
+    assert_eq!(rig.files(DESK).displaced.len(), 0);
+}
+
+#[test]
 fn a_displaced_file_that_the_history_lacks_stays_for_the_retention_period() {
     let mut rig = Rig::with(["a"]);
     rig.remove(LAPTOP, "a");

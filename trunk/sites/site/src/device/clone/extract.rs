@@ -84,7 +84,7 @@ impl<S: Source> Extraction<'_, S> {
             self.tally.advance(chunk.len())?;
         }
         self.tally.files += 1;
-        file.sync_all().map_err(unwritable(path))
+        rhizome_home::platform::sync_file(&file).map_err(unwritable(path))
     }
 }
 
