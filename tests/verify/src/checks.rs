@@ -206,6 +206,13 @@ pub const CHECKS: &[Check] = &[
         run: platforms::arm,
     },
     Check {
+        name: "windows",
+        about: "the Windows installer and pod sync with a native pod, under Wine",
+        daily: false,
+        needs: &[Node, Tool::WindowsTools],
+        run: platforms::windows,
+    },
+    Check {
         name: "release",
         about: "lints the release workflow; type-checks Windows and macOS",
         daily: false,

@@ -22,6 +22,8 @@ pub enum Tool {
     FirefoxAndWebKit,
     CxxCompiler,
     Qemu,
+    /// The cross-compiler and installer builder, and what sets up Wine.
+    WindowsTools,
 }
 
 /// How a tool is installed.
@@ -46,6 +48,7 @@ impl Tool {
             Self::FirefoxAndWebKit => "Firefox and WebKit".to_owned(),
             Self::CxxCompiler => "a C++ compiler".to_owned(),
             Self::Qemu => "qemu-aarch64".to_owned(),
+            Self::WindowsTools => "MinGW, NSIS, mmdebstrap and bubblewrap".to_owned(),
         }
     }
 
@@ -67,6 +70,10 @@ impl Tool {
                 stdout("node", &[&script.to_string_lossy()]).is_some_and(|names| names.is_empty())
             }
             Self::Qemu => runs("qemu-aarch64"),
+            Self::WindowsTools => {
+                ["x86_64-w64-mingw32-gcc", "mmdebstrap", "bwrap"].into_iter().all(runs)
+                    && stdout("makensis", &["-VERSION"]).is_some()
+            }
             Self::CxxCompiler => runs(&std::env::var("CXX").unwrap_or_else(|_| "c++".to_owned())),
         }
     }
@@ -88,6 +95,9 @@ impl Tool {
             Self::FirefoxAndWebKit => Installer::Apt("firefox-esr webkit2gtk-driver xvfb xauth"),
             Self::CxxCompiler => Installer::Apt("g++"),
             Self::Qemu => Installer::Apt("qemu-user"),
+            Self::WindowsTools => {
+                Installer::Apt("gcc-mingw-w64-x86-64-win32 nsis mmdebstrap bubblewrap")
+            }
         }
     }
 }
