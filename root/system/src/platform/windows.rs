@@ -142,7 +142,8 @@ pub fn set_attributes(path: &Path, is_hidden: bool) -> io::Result<()> {
 }
 
 /// Replaces the access list of a file or folder. Unless `list` is protected (`D:P`), the entries
-/// that it inherits are taken from its current folder.
+/// that it inherits are taken from its current folder. A protected list does not reach a folder's
+/// existing entries.
 ///
 /// # Errors
 ///

@@ -19,7 +19,7 @@ use windows_sys::Win32::Security::Authorization::{
 };
 use windows_sys::Win32::Security::{
     DACL_SECURITY_INFORMATION as DACL, GetSecurityDescriptorDacl,
-    PROTECTED_DACL_SECURITY_INFORMATION as PROTECTED,
+    PROTECTED_DACL_SECURITY_INFORMATION as PROTECTED, SetFileSecurityW,
     UNPROTECTED_DACL_SECURITY_INFORMATION as UNPROTECTED,
 };
 use windows_sys::Win32::Storage::FileSystem::GetFileInformationByHandleEx;
@@ -72,7 +72,6 @@ pub fn access_list(path: &Path) -> io::Result<String> {
 pub(super) fn set_access_list(path: &Path, text: &str, is_protected: bool) -> io::Result<()> {
     let (path, text, mut parsed) = (wide_path(path)?, wide(text.as_ref()), Local(null_mut()));
     let (mut list, mut is_present, mut is_default) = (null_mut(), 0, 0);
-    let parts = DACL | if is_protected { PROTECTED } else { UNPROTECTED };
     // SAFETY: both strings end with a zero, and each result points to a live local. `list` points
     // into `parsed`, which outlives the last call.
     unsafe {
@@ -82,7 +81,11 @@ pub(super) fn set_access_list(path: &Path, text: &str, is_protected: bool) -> io
             // That would allow everything to everyone.
             return Err(io::ErrorKind::InvalidInput.into());
         }
-        let (name, no_sid) = (path.as_ptr(), null_mut());
+        let (name, no_sid, parts) = (path.as_ptr(), null_mut(), DACL | UNPROTECTED);
+        if is_protected {
+            // This call stores the list as it is; the next one adds the inherited entries.
+            return check(SetFileSecurityW(name, DACL | PROTECTED, parsed.0));
+        }
         status(SetNamedSecurityInfoW(name, SE_FILE_OBJECT, parts, no_sid, no_sid, list, null()))
     }
 }

@@ -37,6 +37,7 @@ fn a_directory_that_is_replaced_during_a_round_fails_instead_of_looking_empty() 
     assert!(folder.disk.set_marker(MARKER).is_err());
     assert_eq!(folder.disk.marker(), Ok(None));
 
+    fs::remove_dir(&folder.top).unwrap();
     fs::rename(&away, &folder.top).unwrap();
     assert_eq!(folder.disk.marker(), Ok(Some(MARKER)));
     assert_eq!(folder.scan(None), ["a File"]);

@@ -55,21 +55,21 @@ fn the_state_directory_is_hidden() {
     assert_ne!(folder.top.join(".rhizome").metadata().unwrap().file_attributes() & 2, 0);
 }
 
-#[test]
-fn a_replaced_file_keeps_its_access_list() {
-    let mut folder = Fixture::new();
-    windows::set_access_list(&folder.top, "D:P(A;OICI;FA;;;WD)").unwrap();
-    let file = folder.top.join("secret");
-    drop(rhizome_system::create_private_file(&file).unwrap());
-    folder.create("public", "text").unwrap();
-    folder.replace("secret", "new");
-    assert!(is_open_to_others(&folder.top.join("public")).unwrap());
-    assert!(!is_open_to_others(&file).unwrap());
-}
-
-/// Wine has no streams, stores no offline attribute and passes on no access list like Windows.
+/// Wine has no streams, stores no offline attribute and reduces access lists to Unix modes.
 mod not_under_wine {
     use super::*;
+
+    #[test]
+    fn a_replaced_file_keeps_its_access_list() {
+        let mut folder = Fixture::new();
+        windows::set_access_list(&folder.top, "D:P(A;OICI;FA;;;WD)").unwrap();
+        let file = folder.top.join("secret");
+        drop(rhizome_system::create_private_file(&file).unwrap());
+        folder.create("public", "text").unwrap();
+        folder.replace("secret", "new");
+        assert!(is_open_to_others(&folder.top.join("public")).unwrap());
+        assert!(!is_open_to_others(&file).unwrap());
+    }
 
     #[test]
     fn a_replaced_file_keeps_its_streams() {
