@@ -2,22 +2,24 @@
 # Builds the Windows installer on Linux, and prints its path. See docs/guide/install.md.
 set -euo pipefail
 
-readonly USAGE="Usage: $0 [--out FOLDER] [--binaries FOLDER] [--version TEXT]
+readonly USAGE="Usage: $0 [--out FOLDER] [--binaries FOLDER] [--version TEXT] [--quick]
 
   --out FOLDER       where to write the installer [default: target/dist]
   --binaries FOLDER  package these programs instead of making a release build with MinGW
-  --version TEXT     the version that Windows shows [default: the workspace's]"
+  --version TEXT     the version that Windows shows [default: the workspace's]
+  --quick            do not compress, for tests"
 readonly TRIPLE=x86_64-pc-windows-gnu
 
 root=$(realpath "$(dirname "$0")/../../../..")
 target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
-out=$target/dist binaries=''
+out=$target/dist binaries='' compress=auto
 version=$(sed -n 's/^version = "\(.*\)"$/\1/p' "$root/Cargo.toml")
 while (($#)); do
   case $1 in
     --out) out=$(realpath -m "${2:?--out needs a folder}"); shift ;;
     --binaries) binaries=$(realpath -e "${2:?--binaries needs a folder}"); shift ;;
     --version) version=${2:?--version needs a text}; shift ;;
+    --quick) compress=off ;;
     -h | --help) echo "$USAGE"; exit ;;
     *) echo "unknown option $1"$'\n'"$USAGE" >&2; exit 2 ;;
   esac
@@ -34,5 +36,5 @@ fi
 mkdir -p "$out"
 file=$out/rhizome-$version-setup.exe
 makensis -V2 -WX "-DVERSION=$version" "-DBINARIES=$binaries" "-DROOT=$root" "-DOUT=$file" \
-  trunk/cli/package/windows/rhizome.nsi >&2
+  "-DCOMPRESS=$compress" trunk/cli/package/windows/rhizome.nsi >&2
 echo "$file"

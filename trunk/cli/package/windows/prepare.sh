@@ -16,8 +16,9 @@ if ((${version:-0} >= 9)); then
   printf '#!/bin/sh\nexec "$@"\n' >"$out/with-wine"
 else
   [ -d "$system/usr/lib/wine" ] || mmdebstrap --variant=essential --include=wine,wine64 trixie "$system"
-  printf '#!/bin/bash\nexec bwrap --ro-bind %q / --dev /dev --bind /proc /proc --bind /tmp /tmp "$@"\n' \
-    "$system" >"$out/with-wine"
+  mounts=(--ro-bind "$system/usr" /usr --ro-bind "$system/etc" /etc --symlink usr/bin /bin --symlink usr/lib /lib
+    --symlink usr/lib64 /lib64 --dev /dev --bind /proc /proc --bind /tmp /tmp --ro-bind "$PWD" "$PWD")
+  printf '#!/bin/bash\nexec bwrap %s "$@"\n' "${mounts[*]@Q}" >"$out/with-wine"
 fi
 chmod +x "$out/with-wine"
 [ -d "$(rustc --print target-libdir --target $TRIPLE)" ] || rustup target add $TRIPLE

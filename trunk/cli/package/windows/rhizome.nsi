@@ -1,9 +1,10 @@
 ; The per-user installer. It needs no administrator, and never touches the pod's data.
-; build.sh defines VERSION, BINARIES, ROOT and OUT.
+; build.sh defines VERSION, BINARIES, ROOT, OUT and COMPRESS.
 
 Target amd64-unicode
 RequestExecutionLevel user
 ManifestDPIAware true
+SetCompress ${COMPRESS}
 Name Rhizome
 OutFile "${OUT}"
 InstallDir "$LOCALAPPDATA\Programs\Rhizome"
@@ -83,6 +84,7 @@ Section
   File "${BINARIES}/rhizome.exe" "${BINARIES}/rhizome-desktop.exe"
   File "${ROOT}/LICENSE-APACHE" "${ROOT}/LICENSE-MIT"
   WriteUninstaller "$INSTDIR\uninstall.exe"
+  CreateDirectory $SMPROGRAMS
   CreateShortcut "$SMPROGRAMS\Rhizome.lnk" "$INSTDIR\rhizome-desktop.exe"
 
   WriteRegStr HKCU "${ENTRY}" DisplayName Rhizome

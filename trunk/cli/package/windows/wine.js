@@ -13,7 +13,7 @@ export const PROFILE = String.raw`C:\users\ana`;
 export const PROGRAMS = String.raw`${PROFILE}\AppData\Local\Programs\Rhizome`;
 
 export class Wine {
-  // The container of `prepare.sh` shares only this folder with the machine.
+  // The container of `prepare.sh` can write only below /tmp.
   #top = mkdtempSync('/tmp/rhizome-wine-');
   #runs = 0;
 
@@ -31,15 +31,14 @@ export class Wine {
     await this.run('cmd', '/c', 'exit');
   }
 
-  /** Kills every process of this prefix. */
+  /** Saves the registry, and ends every process of this prefix. */
   async powerOff() {
-    await this.#spawn(['wineserver', '--kill=9']).ended;
+    await this.#spawn(['wineserver', '--kill']).ended;
     await this.#spawn(['wineserver', '--wait']).ended;
   }
 
   async destroy() {
-    await this.#spawn(['wineserver', '--kill']).ended;
-    await this.#spawn(['wineserver', '--wait']).ended;
+    await this.powerOff();
     // Debian's Wine keeps its socket in a temporary folder that this file names.
     const record = join(this.#top, 'prefix/wineserver');
     const socketFolder = existsSync(record) && readFileSync(record, 'utf8').match(/^wine-\w+/)?.[0];

@@ -18,6 +18,9 @@ const FOLDER = `${PROFILE}\\Documents\\Ana's Füles`;
 const CURRENT = 'HKCU\\Software\\Microsoft\\Windows\\CurrentVersion';
 const FORBIDDEN = ['a:b.txt', 'aux.c', 'dot.', 'why?/inner.txt', 'back\\slash'];
 
+/** Unit tests that need streams, inherited access lists, or a creation time, which Wine does not keep. */
+const NEED_REAL_WINDOWS = ['not_under_wine', 'put_back_with_its_old_date'];
+
 const wine = new Wine();
 before(() => wine.install());
 after(() => wine.destroy());
@@ -28,7 +31,7 @@ const loginEntries = () => wine.run('reg', 'query', `${CURRENT}\\Run`);
 
 async function install(version) {
   const script = join(ROOT, 'trunk/cli/package/windows/build.sh');
-  execFileSync(script, ['--binaries', BUILT, '--version', version, '--out', wine.local('C:\\setup')]);
+  execFileSync(script, ['--quick', '--binaries', BUILT, '--version', version, '--out', wine.local('C:\\setup')]);
   await wine.run(`C:\\setup\\rhizome-${version}-setup.exe`, '/S');
   assert.ok((await wine.run('reg', 'query', `${CURRENT}\\Uninstall\\Rhizome`)).includes(version));
 }
@@ -43,7 +46,7 @@ function tree(top, without = []) {
 for (const name of ['system', 'store', 'directory']) {
   test(`the unit tests of ${name} pass`, async (t) => {
     const program = wine.write(`C:\\tests\\${name}.exe`, fs.readFileSync(join(BUILT, `rhizome_${name}.test.exe`)));
-    const output = await wine.run(program, '--skip', 'not_under_wine');
+    const output = await wine.run(program, ...NEED_REAL_WINDOWS.flatMap((filter) => ['--skip', filter]));
     assert.match(output, /test result: ok\. [1-9]/);
     t.diagnostic(output.match(/test result.*/)[0]);
   });
@@ -56,7 +59,7 @@ const STEPS = {
     await install('0.0.1');
     assert.ok((await loginEntries()).includes(`"${PROGRAMS}\\rhizome-desktop.exe" --background`));
     assert.ok(exists(`${PROFILE}\\AppData\\Roaming\\Microsoft\\Windows\\Start Menu\\Programs\\Rhizome.lnk`));
-    await rhizome('config', 'list');
+    assert.match(await wine.run(RHIZOME, '--version'), /^rhizome /);
   },
 
   async 'links to a Linux pod and syncs documents'({ linux }) {
