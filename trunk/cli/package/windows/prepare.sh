@@ -17,7 +17,7 @@ if ((${version:-0} >= 9)); then
 else
   [ -d "$system/usr/lib/wine" ] || mmdebstrap --variant=essential --include=wine,wine64 trixie "$system"
   mounts=(--ro-bind "$system/usr" /usr --ro-bind "$system/etc" /etc --symlink usr/bin /bin --symlink usr/lib /lib
-    --symlink usr/lib64 /lib64 --dev /dev --bind /proc /proc --bind /tmp /tmp --ro-bind "$PWD" "$PWD")
+    --symlink usr/lib64 /lib64 --dev /dev --bind /proc /proc --bind /tmp /tmp)
   printf '#!/bin/bash\nexec bwrap %s "$@"\n' "${mounts[*]@Q}" >"$out/with-wine"
 fi
 chmod +x "$out/with-wine"

@@ -46,7 +46,8 @@ function tree(top, without = []) {
 for (const name of ['system', 'store', 'directory']) {
   test(`the unit tests of ${name} pass`, async (t) => {
     const program = wine.write(`C:\\tests\\${name}.exe`, fs.readFileSync(join(BUILT, `rhizome_${name}.test.exe`)));
-    const output = await wine.run(program, ...NEED_REAL_WINDOWS.flatMap((filter) => ['--skip', filter]));
+    fs.cpSync(join(ROOT, 'root/store/fixtures'), wine.local('C:\\tests\\fixtures'), { recursive: true });
+    const output = await wine.run('cmd', '/c', 'cd', '/d', 'C:\\tests', '&&', program, ...NEED_REAL_WINDOWS.flatMap((filter) => ['--skip', filter]));
     assert.match(output, /test result: ok\. [1-9]/);
     t.diagnostic(output.match(/test result.*/)[0]);
   });
@@ -182,7 +183,7 @@ const STEPS = {
     await wine.run('wineboot', '--end-session', '--force', '--kill');
     await eventually(() => wine.processes('rhizome.exe'), []);
     assert.ok(!exists(`${DATA}\\run\\rhizome.pipe`), 'a killed pod leaves this file');
-    await wine.run('wineboot', '--restart');
+    await wine.run('wineboot');
     await until('the pod runs', () => exists(`${DATA}\\run\\rhizome.pipe`));
     assert.equal((await rhizome('service', 'status')).running, true);
   },
