@@ -52,28 +52,61 @@ jobs:
     env:
       TRIPLE: ${{ matrix.target }}
       BINARY: ${{ matrix.binary }}
+      # A new Windows installation lacks the Visual C++ runtime.
+      CARGO_TARGET_X86_64_PC_WINDOWS_MSVC_RUSTFLAGS: -C target-feature=+crt-static
     steps:
       - run: git config --global core.autocrlf false
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
           node-version: 22
-      - name: Build
+      - name: Test the crates that make system calls
         run: |
           rustup default 1.95.0
           rustup target add "$TRIPLE"
+          cargo test --locked --no-fail-fast --lib --target "$TRIPLE" \
+            -p rhizome-system -p rhizome-store -p rhizome-records -p rhizome-pin -p rhizome-directory
+      - name: Build
+        run: |
           cargo build --locked --release -p rhizome-cli -p rhizome-desktop --target "$TRIPLE"
           "target/$TRIPLE/release/$BINARY" --version
           mkdir dist
           tar -czf "dist/rhizome-$TRIPLE.tar.gz" README.md LICENSE-* -C "target/$TRIPLE/release" "$BINARY" "${BINARY/rhizome/rhizome-desktop}"
+      - name: Sync a folder, and read it back from a backup
+        run: trunk/cli/package/smoke.sh "target/$TRIPLE/release/$BINARY"
+      - name: Bundle the app
+        if: runner.os == 'macOS'
+        run: |
+          trunk/cli/package/macos/bundle.sh "target/$TRIPLE/release" target
+          ditto -c -k --keepParent target/Rhizome.app "dist/rhizome-$TRIPLE.app.zip"
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.target }}
           path: dist
 
+  installer:
+    # Only Debian's and Ubuntu's NSIS builds 64-bit installers.
+    needs: desktop
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          name: x86_64-pc-windows-msvc
+          path: binaries
+      - run: |
+          sudo apt-get update
+          sudo apt-get install -y nsis
+          tar -xf binaries/*.tar.gz -C binaries
+          trunk/cli/package/windows/build.sh --binaries binaries --out dist
+      - uses: actions/upload-artifact@v4
+        with:
+          name: installer
+          path: dist
+
   draft:
     if: github.ref_type == 'tag'
-    needs: [linux, desktop]
+    needs: [linux, desktop, installer]
     runs-on: ubuntu-latest
     permissions:
       contents: write
