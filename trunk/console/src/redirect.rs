@@ -14,13 +14,14 @@ pub(crate) struct Redirect {
 }
 
 impl Redirect {
-    /// Writes a page in the absolute folder `place`. `link` must need no escaping in HTML.
+    /// Writes a page in the absolute folder `place`. It appends its own fragment to `link`, which
+    /// must need no escaping.
     pub(crate) fn write(place: &Path, link: &str) -> io::Result<Self> {
         let folder = private_temp_dir(place, "sign-in-")?;
         let file = folder.path().join("rhizome.html");
         let page = format!(
             "<!doctype html><meta charset=\"utf-8\"><title>Rhizome</title>\
-             <meta http-equiv=\"refresh\" content=\"0;url={link}\">\
+             <script>location.replace(\"{link}\" + location.hash.slice(1))</script>\
              <a href=\"{link}\">Open Rhizome</a>"
         );
         let mut opened = rhizome_home::platform::create_private_file(&file)?;
@@ -46,7 +47,7 @@ mod tests {
         assert!(!page.url.contains(&key) && !is_open_to_others(&file).unwrap());
         sessions.attach(&key, page);
         assert!(
-            std::fs::read_to_string(&file).unwrap().contains(&format!("url=http://a/#key={key}"))
+            std::fs::read_to_string(&file).unwrap().contains(&format!("(\"http://a/#key={key}\""))
         );
         assert!(sessions.redeem(&key, 0, || true));
         assert_eq!(place.path().read_dir().unwrap().count(), 0);

@@ -167,7 +167,9 @@ fn open(instance: &Instance, pod: &Pod, page: Page) -> io::Result<()> {
         return Err(io::Error::other("cannot open a window: this session has no display"));
     }
     let link = pod.call::<ConsoleOpen>(&OpenRequest { same_user: true })?;
-    if !window::open(&format!("{}/{}", link.url.expose(), page.id())) {
+    // Where the link is a private file, that file passes its fragment on.
+    let separator = if link.url.expose().contains('#') { "/" } else { "#/" };
+    if !window::open(&format!("{}{separator}{}", link.url.expose(), page.id())) {
         instance.rhizome(&["open"])?;
     }
     Ok(())

@@ -17,7 +17,7 @@ pub fn open(url: &str) -> bool {
 
 fn browsers() -> Vec<PathBuf> {
     if cfg!(target_os = "macos") {
-        // Other users could read the sign-in link from the command line, and use it.
+        // Browsers are not on the `PATH` there, so the console opens in a tab.
         return Vec::new();
     }
     if cfg!(windows) {
