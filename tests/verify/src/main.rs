@@ -266,8 +266,8 @@ mod tests {
         assert_eq!(options, Options::default());
         let (nightly, options) = names(ask(&["nightly"]).unwrap());
         let only_nightly = [
-            "engines", "install", "story", "desktop", "arm", "release", "minimal", "mixed",
-            "planted", "fuzz",
+            "engines", "install", "story", "desktop", "arm", "windows", "release", "minimal",
+            "mixed", "planted", "fuzz",
         ];
         assert_eq!(nightly, [&every_day[..], &only_nightly].concat());
         assert!(options.long);
