@@ -35,7 +35,8 @@ pub const TABLE: &[Row] = &[
     pure("root/cluster", &["root/block", "root/identity", "root/log"]),
     pure("root/replica", &["root/block", "root/seal", "root/identity", "root/log", "root/cluster"]),
     io("root/system", &[]),
-    io("root/store", &["root/block", "root/log", "root/system"]),
+    // Outside browsers it also imports `root/system`; this table covers no target tables.
+    io("root/store", &["root/block", "root/log"]),
     io("root/records", &["root/store"]),
     io("root/raft", &["root/block", "root/identity", "root/log", "root/cluster", "root/rate"]),
     io("root/net", &["root/identity", "root/rate"]),
