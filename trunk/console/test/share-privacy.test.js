@@ -1,6 +1,7 @@
 // The Share dialogs name everyone who can read, and send only what the user sees.
 
 import assert from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { Tab, launch, skip } from './browser.js';
 import { Pod, folderWith, until } from './pod.js';
@@ -86,7 +87,12 @@ async function occurrence({ pod, dav, tab }) {
   await editor.fill({ Title: 'Concert', Description: '' });
   await editor.click('Save');
   await closed(tab);
-  assert.doesNotMatch(JSON.stringify(await findRecord(pod, 'events', 'Concert')), /secret/);
+  const [series, concert] = await Promise.all(['Choir', 'Concert'].map((it) => findRecord(pod, 'events', it)));
+  assert.doesNotMatch(JSON.stringify(concert), /secret/);
+  // Every device derives this id, so that concurrent edits meet in one document.
+  const name = `${series.path.slice('events/'.length)}@${Date.parse(concert.fields.recurrenceId.$timestamp)}`;
+  assert.equal(concert.path, `events/${createHash('sha256').update(name).digest('hex').slice(0, 32)}`);
+  assert.equal(concert.fields.href, undefined);
   await chooseOccurrence(tab, 'Concert', 'Delete');
   await until('it is deleted', async () => !(await findRecord(pod, 'events', 'Concert')));
   assert.match(await dav('calendars/default/a.ics'), /\r\nEXDATE:\d{8}T120000Z\r\n/);

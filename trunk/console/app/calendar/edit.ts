@@ -174,6 +174,8 @@ export function detachedOccurrence(event: EventDocument, schedule: Schedule, at:
     attachments: undefined,
     original: undefined,
     davLayout: undefined,
+    // A second document for this occurrence would take the series' DAV address.
+    href: undefined,
     formerStarts: undefined,
     icalendar: withoutProperties(schedule.lines, 'RRULE', 'RDATE', 'EXDATE'),
   });

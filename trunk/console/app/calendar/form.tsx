@@ -3,12 +3,13 @@
 import { useRef } from 'preact/hooks';
 import type { Parent } from '../components/blocks.tsx';
 import { Button } from '../components/controls.tsx';
+import { OWN_APP, findDocument } from '../model/documents.js';
 import { Check, Input, type InputsProps, Select, openEditor } from '../records/editor.tsx';
 import { timestamp } from '../records/fields.ts';
 import type { Item } from '../records/items.ts';
 import type { Context, Fields } from '../types.js';
 import { type Calendar, type CalendarEvent, DEFAULT_ID } from './calendars.ts';
-import { calendarLabel, placement } from './calendars.ts';
+import { calendarLabel, digest, placement } from './calendars.ts';
 import { detachedOccurrence, eventChanges, eventForm, followSeries, withStart } from './edit.ts';
 import type { EventForm } from './edit.ts';
 import { type Visibility, audience } from './list.tsx';
@@ -143,7 +144,14 @@ export function editOccurrence(context: Context, item: Item, at: number, done: (
     await item.place.backend.call('data.update', { path: `events/${id}`, fields: { modifiedAt } });
     done();
   };
-  openEditor(context, { ...EDITOR, space: item.space, draft: `${item.id}@${at}`, fields, onSaved });
+  const draft = `${item.id}@${at}`;
+  // Two devices that edit this occurrence write one document, so that it does not show twice.
+  const preferredId = async () => {
+    const id = await digest(draft);
+    const found = await findDocument(item.place.backend, { app: OWN_APP, path: `events/${id}` });
+    return found ? undefined : id;
+  };
+  openEditor(context, { ...EDITOR, space: item.space, draft, fields, preferredId, onSaved });
 }
 
 function Inputs({ form, base, set, children }: Parent<InputsProps<EventForm>>) {

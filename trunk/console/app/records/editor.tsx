@@ -31,6 +31,8 @@ interface Edit<F> {
   toChanges(base: Fields, form: F): Fields;
   /** The space for a new item, if the form chooses it. */
   spaceOf?(form: F): string | undefined;
+  /** The id for a new item, if it should not be random. */
+  preferredId?(): Promise<string | undefined>;
   onSaved?(id: string, base: Fields, changes: Fields, form: F): unknown;
 }
 
@@ -67,7 +69,8 @@ function Editor<F>({ edit, stored, close }: EditorProps<F>) {
     stored.keep(isSame(draft.form, edit.toForm(base)) ? null : draft);
   };
   const save = async () => {
-    const [path, changes] = [`${edit.collection}/${id}`, edit.toChanges(base, form)];
+    const savedId = (await edit.preferredId?.()) ?? id;
+    const [path, changes] = [`${edit.collection}/${savedId}`, edit.toChanges(base, form)];
     const { backend } = await placeOf(context.backend, edit.spaceOf?.(form) ?? edit.space);
     if (!edit.id) await createItem(backend, path, { ...base, ...changes });
     const theirs = edit.id && (await saveChanges(backend, path, { ...base, ...seen }, changes));
@@ -77,7 +80,7 @@ function Editor<F>({ edit, stored, close }: EditorProps<F>) {
         `This was changed while you edited it: ${describe(theirs)}. Save again to replace that.`,
       );
     }
-    await edit.onSaved?.(id, base, changes, form);
+    await edit.onSaved?.(savedId, base, changes, form);
     await context.monitor.refresh();
     close();
   };
