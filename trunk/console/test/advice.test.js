@@ -38,6 +38,11 @@ test('each command in a household warning has advice of its own, without a comma
   }
 });
 
+test('a space that needs a reform or a rescue is not promised to recover by itself', () => {
+  for (const verb of ['reform', 'rescue'])
+    assert.doesNotMatch(adviceFor(`rhizome space ${verb} Family`).text, /by itself/);
+});
+
 test('plain advice stays, and each command becomes a step', () => {
   assert.deepEqual(adviceFor('bring desk online'), { text: 'Bring desk online.', steps: [] });
   const { text, steps } = adviceFor('bring desk online; if it is lost: rhizome device lost desk');

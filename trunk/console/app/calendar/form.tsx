@@ -236,8 +236,8 @@ function Reminders({ form: { reminders, allDay }, set }: InputsProps<EventForm>)
       )}
       {reminders.length > 0 && (
         <small>
-          Reminders appear here while Calendar is open. They ring only in a connected calendar app,
-          such as your phone’s own.
+          Reminders appear here while Calendar is open. They ring in Rhizome’s desktop app, and in a
+          connected calendar app, such as your phone’s own.
         </small>
       )}
     </>

@@ -75,7 +75,7 @@ function Free({ only, trash, close }: Props) {
       return (
         <Done close={close}>
           <Obstacles results={planned} />
-          <p>There are no files to delete.</p>
+          {!planned.some(({ refused }) => refused) && <p>There are no files to delete.</p>}
           {documents}
         </Done>
       );

@@ -52,6 +52,12 @@ function CloudStorage() {
             {quota ? ` of ${size(quota)}` : ''} used
           </Share>
         ))}
+        {hosts.some(({ device }) => isFull(status, device)) && (
+          <p class="muted">
+            Spaces that your cloud peer hosts also use its storage, and are not counted here. It is
+            full once a file does not fit.
+          </p>
+        )}
       </div>
     </Card>
   );
