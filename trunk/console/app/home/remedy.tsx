@@ -42,6 +42,11 @@ const resume: Run = async ({ backend, monitor }, holding) => {
   await monitor.refresh();
 };
 
+const checkpoint: Run = async ({ backend, monitor }, space) => {
+  await (space ? inSpace(backend, space.id) : backend).call('snapshot.create', {});
+  await monitor.refresh();
+};
+
 const hostSpace: Run = async ({ backend, monitor }, holding) => {
   if (holding?.kind !== 'space') return href('spaces');
   await backend.call('space.host', { space: holding.id });
@@ -51,10 +56,7 @@ const hostSpace: Run = async ({ backend, monitor }, holding) => {
 const STEPS: Record<Step, [label: string, Run]> = {
   'add-peer': ['Add a cloud peer', (context) => addPeer(context)],
   backup: ['Review backups', () => href('backup')],
-  checkpoint: [
-    'Try again',
-    ({ backend, monitor }) => backend.call('snapshot.create', {}).then(() => monitor.refresh()),
-  ],
+  checkpoint: ['Try again', checkpoint],
   conflicts: ['Review changes', () => href('conflicts')],
   devices: ['Review devices', () => href('devices')],
   folder: ['Open folder', openFolder],
@@ -101,7 +103,7 @@ export function RemedyRow({
   const named =
     context.monitor.status.holdings?.filter(({ name }) => about.startsWith(`${name}: `)) ?? [];
   const take = async (step: Step) => {
-    const kind = step === 'host-space' ? 'space' : 'folder';
+    const kind = ['folder', 'resume'].includes(step) ? 'folder' : 'space';
     const candidates = named.filter((it) => it.kind === kind);
     const address = await STEPS[step][1](
       context,
