@@ -120,7 +120,7 @@ export const EVENT_EDITS = {
     check: (all) => assert.deepEqual(all.filter((it) => it.title === 'Gala').map((it) => it.week), [3]),
   },
   dismiss: { dav: add('X-MOZ-LASTACK:20270104T084500Z'), has: /X-MOZ-LASTACK:20270104T084500Z/ },
-  addAlarm: { dav: replace(/END:VEVENT/, `${alarm('-PT90M')}END:VEVENT`), fields: append('reminders', 90), has: /PT90M/ },
+  addAlarm: { dav: replace(/END:VEVENT/, `${alarm('-PT90M')}END:VEVENT`), fields: () => ({ reminders: [15, 45, 90] }), has: /PT90M/ },
   removeFirstAlarm: withoutAlarm(15),
   removeSecondAlarm: withoutAlarm(45),
   accept: {

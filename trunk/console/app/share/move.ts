@@ -29,7 +29,9 @@ export async function readFields({ backend }: Place, path: string): Promise<Fiel
     const title = titleOf(document.fields, 'Untitled');
     throw new Error(`“${title}” has conflicting edits. Resolve them under Conflicts first.`);
   }
-  const isCopied = (name: string) => name !== MOVED && !(hasUpload && name === 'original');
+  // An earlier release stored the upload, and changes alarms without the field `reminders`.
+  const isCopied = (name: string) =>
+    name !== MOVED && !(hasUpload && ['original', 'reminders'].includes(name));
   return Object.fromEntries(Object.entries(fieldsOf(document.fields)).filter(([k]) => isCopied(k)));
 }
 

@@ -5,6 +5,7 @@ mod edits;
 
 use rhizome_api::ApiError;
 use rhizome_doc::{Batch, Documents, FieldOp, Merge, Mutation, Op, Record};
+use rhizome_lines::reminders::{self, REMINDERS};
 use rhizome_lines::{Kind, Merging, TIME_FIELDS, original};
 use rhizome_log::Index;
 use rhizome_request::{DEFAULT_APP, api_error};
@@ -150,6 +151,8 @@ impl Write {
                 None => vec![FieldOp::DeleteField],
                 Some(new) => self
                     .edits(record, (&field, name), current.get(name), new)
+                    // A new field that is empty has no edit.
+                    .filter(|edits| !edits.is_empty())
                     .unwrap_or_else(|| vec![FieldOp::Assign(new.clone())]),
             };
             ops.extend(edits.into_iter().map(|op| (field.clone(), op)));
@@ -160,7 +163,8 @@ impl Write {
         updates.map(|ops| Mutation::update(self.path.clone(), ops.to_vec())).collect()
     }
 
-    /// `None` if the field takes an assignment.
+    /// `None` if the field takes an assignment. Migrating a released record is an edit of its own,
+    /// which is the same on every device.
     fn edits(
         &self,
         record: &Record,
@@ -170,14 +174,17 @@ impl Write {
     ) -> Option<Vec<FieldOp>> {
         match (self.kind.merging(name)?, old, new) {
             (Merging::Lines, None | Some(Value::Text(_)), Value::Text(new)) => {
-                // Each device migrates a released record with the same edit, apart from its own.
                 let before = self.before.value.as_deref().filter(|it| it.get(name) == old);
                 let migrated = before.and_then(|it| original::respelled(self.kind, it));
                 let versions = Vec::from_iter(migrated.as_deref().into_iter().chain([&**new]));
-                edits::of_lines(record.text(field).ok()?, &versions).filter(|it| !it.is_empty())
+                edits::of_lines(record.text(field).ok()?, &versions)
             }
             (Merging::List, None | Some(Value::Array(_)), Value::Array(new)) => {
-                edits::of_list(record.list(field).ok()?, new)
+                let before = self.before.value.as_deref();
+                let migrated =
+                    before.filter(|_| name == REMINDERS && old.is_none()).map(reminders::derived);
+                let versions = Vec::from_iter(migrated.as_deref().into_iter().chain([&new[..]]));
+                edits::of_list(record.list(field).ok()?, &versions)
             }
             (Merging::Set, None, Value::Array(new)) => edits::of_set(&[], new),
             (Merging::Set, Some(Value::Array(old)), Value::Array(new)) => edits::of_set(old, new),

@@ -15,6 +15,9 @@ pub const TIME_FIELDS: [&str; 6] = ["start", "end", "due", "allDay", "timeZone",
 /// The field with the starts that a series had before it was moved, the oldest first.
 pub const FORMER_STARTS: &str = "formerStarts";
 
+/// The field with the properties of the `VCALENDAR` in which a client uploaded an event.
+pub const CALENDAR_LINES: &str = "vcalendar";
+
 /// How concurrent edits of a field combine.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub enum Merging {
@@ -88,8 +91,10 @@ impl Kind {
     pub fn merging(self, field: &str) -> Option<Merging> {
         match (self, field) {
             _ if field == self.lines_field() => Some(Merging::Lines),
-            (_, "attachments") | (Self::Event, "reminders" | FORMER_STARTS) => Some(Merging::Set),
-            (Self::Contact, "members") => Some(Merging::List),
+            (_, "attachments") | (Self::Event, CALENDAR_LINES | FORMER_STARTS) => {
+                Some(Merging::Set)
+            }
+            (Self::Contact, "members") | (Self::Event, "reminders") => Some(Merging::List),
             // Its items are the levels of one name.
             (_, "organization") => None,
             _ => {

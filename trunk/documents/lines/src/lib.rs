@@ -25,7 +25,9 @@ mod upload;
 
 pub use convert::import_fields;
 pub use edit::apply_edits;
-pub use kind::{CONTACT_FIELDS, EVENT_FIELDS, FORMER_STARTS, Kind, Merging, TIME_FIELDS};
+pub use kind::{
+    CALENDAR_LINES, CONTACT_FIELDS, EVENT_FIELDS, FORMER_STARTS, Kind, Merging, TIME_FIELDS,
+};
 pub use line::{Line, add_labels, escape, find, parsed, split_nested, standardized, stored};
 pub use mapping::{Mapping, Shape, mapped_fields};
 pub use revise::edited;

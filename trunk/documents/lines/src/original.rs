@@ -70,7 +70,15 @@ pub(crate) fn rehashed(fields: &Fields) -> Option<Fields> {
 /// their names in upper case.
 pub fn respelled(kind: Kind, fields: &Fields) -> Option<String> {
     let texts = (upload(fields)?.get("content")?, fields.get(kind.lines_field())?);
-    let (Value::Text(content), Value::Text(text)) = texts else { return None };
+    let (content, text) = match texts {
+        (Value::Text(content), Value::Text(text)) => (content, text),
+        // An attachment cannot be read here. These names are the ones whose case matters.
+        (_, Value::Text(text)) => {
+            let apple = text.replace("\nX-ABSHOWAS:", "\nX-ABShowAs:");
+            return Some(apple.replace(".X-ABLABEL:", ".X-ABLabel:")).filter(|it| it != text);
+        }
+        _ => return None,
+    };
     let key = |line: &Line| format!("{}:{}", line.standard_head(), line.value.trim_end());
     let mut heads = BTreeMap::new();
     for line in parsed(&content.replace("\n ", "\n\t").replace("\r\n", "\n").replace("\n\t", "")) {

@@ -3,10 +3,20 @@
 //! The `VALARM` lines are authoritative, because earlier releases edit only those. A write to the
 //! field is translated into lines. Alarms at a fixed time or relative to the end are left alone.
 
+use rhizome_schema::{Fields, Value};
+
+use crate::kind::Kind;
 use crate::line::{Line, find, inner, units};
+use crate::revise::lines_of;
 
 /// The name of the field.
 pub const REMINDERS: &str = "reminders";
+
+/// The value that the field has according to the lines of an event.
+pub fn derived(event: &Fields) -> Vec<Value> {
+    let minutes = read(&lines_of(Kind::Event, event), event.contains_key("start"));
+    minutes.into_iter().map(Value::Int).collect()
+}
 
 /// The distinct minutes of the alarms. A task without a start counts from its due time.
 pub fn read(lines: &[Line], has_start: bool) -> Vec<i64> {

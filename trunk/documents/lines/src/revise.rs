@@ -3,7 +3,7 @@
 use rhizome_schema::{Fields, Timestamp, Value};
 
 use crate::kind::{FORMER_STARTS, Kind, TIME_FIELDS};
-use crate::line::{Line, find, parsed, stored};
+use crate::line::{Line, parsed, stored};
 use crate::original::{self, LAYOUT, ORIGINAL};
 use crate::reminders::{self, REMINDERS};
 use crate::scrub::scrubbed_lines;
@@ -49,6 +49,7 @@ pub fn edited(
         let mut lines = if keeps(name) { settled(given.clone()) } else { given.clone() };
         let dates = |lines: &[Line]| lines.iter().filter(|it| it.name == "EXDATE").count();
         let is_major = is_major || dates(&before) != dates(&lines);
+        lines.retain(|line| keeps("allDay") || !line.name.ends_with("-ALLDAYEVENT"));
         let is_stamped = stamp(&before, &mut lines, is_major, now);
         for (field, follows) in [("modifiedAt", is_stamped), ("stampedAt", true)] {
             let time = next.get_mut(field).filter(|_| follows && keeps(field));
@@ -111,24 +112,24 @@ pub(crate) fn update_reminders(old: &Fields, next: &mut Fields, is_set: bool) {
         None if has_start || next.contains_key("due") => false,
         _ => return,
     };
-    let mut lines = lines_of(Kind::Event, next);
-    if is_set || !has_lines {
+    // An earlier release changes the alarms without the field, and leaves its upload behind.
+    let is_outdated = old.is_empty() && original::upload(next).is_some();
+    if is_set && !is_outdated || !has_lines {
         let minutes = |value: &Value| match *value {
             Value::Int(minutes) => i32::try_from(minutes).ok().map(i64::from),
             _ => None,
         };
         let wanted = Vec::from_iter(items(next, REMINDERS).iter().filter_map(minutes));
+        let lines = lines_of(Kind::Event, next);
         let written = reminders::write(&lines, &wanted, has_start);
-        if written != lines {
-            next.insert(name.to_owned(), Value::Text(stored(&written)));
-            lines = written;
-        }
-    } else if old.is_empty() || find(&lines, "TRIGGER").is_none() && !next.contains_key(REMINDERS) {
+        next.extend((written != lines).then(|| (name.to_owned(), Value::Text(stored(&written)))));
+    } else if old.is_empty() {
         return;
     }
-    let derived = Vec::from_iter(reminders::read(&lines, has_start).into_iter().map(Value::Int));
-    if !derived.is_empty() || next.contains_key(REMINDERS) {
-        let ordered = as_set(items(old, REMINDERS), &as_set(items(next, REMINDERS), &derived));
+    let (before, derived) = (reminders::derived(old), reminders::derived(next));
+    if !before.is_empty() || !derived.is_empty() || next.contains_key(REMINDERS) {
+        let order = if is_set { items(next, REMINDERS) } else { items(old, REMINDERS) };
+        let ordered = as_set(order, &derived);
         next.insert(REMINDERS.to_owned(), Value::Array(ordered));
     }
 }

@@ -131,11 +131,22 @@ pub(crate) fn sorted(lines: &[Line]) -> Vec<String> {
 
 /// Whether `line` repeats a removed value of `property` in another form.
 fn is_derived(line: &Line, property: &str, old: &Field, new: Option<&Field>) -> bool {
+    let has_changed =
+        |part: &str| old.get(part).is_some_and(|it| Some(it) != new.and_then(|new| new.get(part)));
+    let is_completed =
+        new.and_then(Field::as_text).is_some_and(|it| it.eq_ignore_ascii_case("COMPLETED"));
     match (property, line.name.as_str()) {
         ("DESCRIPTION", "X-ALT-DESC" | "STYLED-DESCRIPTION")
         | ("LOCATION", "GEO" | "X-APPLE-STRUCTURED-LOCATION")
         | ("LOCATION", "X-MICROSOFT-LOCATIONS" | "X-MICROSOFT-LOCATIONDISPLAYNAME")
-        | ("FN", "SORT-STRING" | "X-EVOLUTION-FILE-AS") => true,
+        | ("LOCATION", "X-APPLE-TRAVEL-DURATION")
+        | ("FN", "SORT-STRING" | "X-EVOLUTION-FILE-AS")
+        | ("ORG", "X-PHONETIC-ORG")
+        | ("BDAY", "X-ALTBDAY") => true,
+        ("N", "X-PHONETIC-FIRST-NAME") => has_changed("given"),
+        ("N", "X-PHONETIC-LAST-NAME") => has_changed("family"),
+        ("STATUS", "COMPLETED") => !is_completed,
+        ("STATUS", "PERCENT-COMPLETE") => is_completed != (line.value == "100"),
         ("ADR", "GEO") => !old.items().is_empty() && unchanged_streets(old, new).next().is_none(),
         ("ADR", "LABEL") => {
             let text = line.text();

@@ -8,6 +8,7 @@
 //! `docs/format/contacts-calendars.md` specifies what is stored.
 
 mod calendar;
+mod calendar_lines;
 mod catalog;
 mod change_log;
 mod collections;

@@ -70,7 +70,7 @@ async fn a_family_shares_a_calendar_in_a_space() {
         &ana,
         &format!("data update {} location=Hall --space Trip", gala["path"].as_str().unwrap()),
     );
-    kids.receives(choir, &["LOCATION:Hall", "SUMMARY:Gala", "X-VOICE:alto"]).await;
+    kids.receives(choir, &["LOCATION:Hall", "SUMMARY:Gala", "X-VOICE:alto", "X-TOP:kept"]).await;
     kids.delete(choir).is(403);
     let privileges = "<prop><current-user-privilege-set/></prop>";
     let may_write =

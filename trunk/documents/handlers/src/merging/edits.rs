@@ -19,22 +19,30 @@ pub(super) fn of_lines(mut text: Text, versions: &[&str]) -> Option<Vec<FieldOp>
     Some(ops)
 }
 
-pub(super) fn of_list(mut list: List, new: &[Value]) -> Option<Vec<FieldOp>> {
-    let [old_keys, new_keys] =
-        [&list.values()[..], new].map(|all| Vec::from_iter(all.iter().map(json::to_json)));
-    let (mut splices, mut next) = (Vec::new(), 0);
-    for (at, kept) in kept_items(&old_keys, &new_keys).into_iter().enumerate() {
-        splices.push(match kept {
-            Some(kept) => ListSplice { at, delete: kept - next, insert: Vec::new() },
-            None => ListSplice { at, delete: 0, insert: vec![new[at].clone()] },
+/// Like [`of_lines`] for a list.
+pub(super) fn of_list(mut list: List, versions: &[&[Value]]) -> Option<Vec<FieldOp>> {
+    let keys = |items: &[Value]| Vec::from_iter(items.iter().map(json::to_json));
+    let mut ops = Vec::new();
+    for new in versions {
+        let (old_keys, new_keys) = (keys(&list.values()), keys(new));
+        let (mut splices, mut next) = (Vec::new(), 0);
+        for (at, kept) in kept_items(&old_keys, &new_keys).into_iter().enumerate() {
+            splices.push(match kept {
+                Some(kept) => ListSplice { at, delete: kept - next, insert: Vec::new() },
+                None => ListSplice { at, delete: 0, insert: vec![new[at].clone()] },
+            });
+            next = kept.map_or(next, |kept| kept + 1);
+        }
+        splices.push(ListSplice {
+            at: new.len(),
+            delete: old_keys.len() - next,
+            insert: Vec::new(),
         });
-        next = kept.map_or(next, |kept| kept + 1);
+        splices.retain(|it| it.delete > 0 || !it.insert.is_empty());
+        let actor = actor(&list.version(), &new_keys.join("\n"));
+        ops.extend(list.edit(actor, None, &splices).ok()?.map(|edit| FieldOp::Edit(edit.change)));
     }
-    splices.push(ListSplice { at: new.len(), delete: old_keys.len() - next, insert: Vec::new() });
-    splices.retain(|it| it.delete > 0 || !it.insert.is_empty());
-    let actor = actor(&list.version(), &new_keys.join("\n"));
-    // Only a new empty list needs no splice, and it takes an assignment.
-    Some(vec![FieldOp::Edit(list.edit(actor, None, &splices).ok()??.change)])
+    Some(ops)
 }
 
 /// `None` if removing from `old` and appending to it cannot give the order of `new`.

@@ -27,6 +27,7 @@ fn edit(kind: Kind, text: &str, before: &str, after: &str) -> Fields {
 #[test]
 fn dependent_properties_follow_or_go() {
     let place = "GEO:1;2|X-APPLE-STRUCTURED-LOCATION;X-TITLE=a:geo:1,2|";
+    let done = "COMPLETED:20270101T000000Z|PERCENT-COMPLETE:100|";
     let label = "ADR:;;a;b;;;|LABEL:a\\nb|";
     let address = |rest| format!(r#""addresses": [{{"street": "a", {rest}}}]"#);
     let [here, there, home] =
@@ -44,6 +45,9 @@ fn dependent_properties_follow_or_go() {
         ),
         (Kind::Event, "SEQUENCE:9|", "", r#""starred": true"#, "SEQUENCE:9|"),
         (Kind::Contact, "REV:2020-01-01|", "", r#""note": "a""#, "REV:2027-02-03T04:05:06Z|"),
+        (Kind::Event, done, r#""status": "COMPLETED""#, r#""status": "NEEDS-ACTION""#, ""),
+        (Kind::Event, done, r#""status": "NEEDS-ACTION""#, r#""status": "COMPLETED""#, done),
+        (Kind::Event, "X-MICROSOFT-CDO-ALLDAYEVENT:FALSE|", "", r#""allDay": true"#, ""),
         (Kind::Contact, label, &here, &there, "ADR:;;a;c;;;|"),
         (Kind::Contact, label, &here, &home, "ADR;TYPE=h:;;a;b;;;|LABEL:a\\nb|"),
     ] {

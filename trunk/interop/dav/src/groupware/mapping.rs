@@ -97,6 +97,9 @@ impl<'a> Upload<'a> {
             });
         }
         let mut resource = Resource::new(self.kind, &self.uid, documents);
+        if let Some(first) = resource.documents.first_mut().filter(|_| self.kind == Kind::Events) {
+            super::calendar_lines::store(&self.object, Arc::make_mut(&mut first.fields));
+        }
         // No line refers to an attachment that the upload lacks.
         let load = |blob: &BlobRef| {
             let found = contents.iter().find(|it| it.0.link == blob.link);

@@ -196,7 +196,8 @@ impl Resource {
                 Kind::Events => is_event |= calendar.add(document.path.id(), &fields, &file),
             }
         }
-        Ok(is_event.then(|| calendar.finish(None)))
+        let first = self.documents.first().filter(|_| is_event);
+        Ok(first.map(|first| super::calendar_lines::restore(calendar.finish(None), &first.fields)))
     }
 }
 
