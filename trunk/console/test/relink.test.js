@@ -101,6 +101,22 @@ test('a lost cloud peer is replaced, and a device without an admin is promoted',
   await until('the warning ends', async () => !(await third.ask('status')).warnings?.some(({ what }) => what === 'admin'));
 });
 
+test('a running cloud peer is replaced', { skip }, async (t) => {
+  const [pod, old, host] = await Promise.all([Pod.withIdentity(t), Pod.empty(t, '--host'), Pod.empty(t, '--host')]);
+  const invitation = async (from) => (await from.run('admin', 'invite', 'create')).url;
+  await pod.addHost(await invitation(old));
+  const laptop = await Tab.open(await launch(t), pod);
+  await laptop.go('Devices');
+  const form = await laptop.openDialog('Replace cloud', 'Replace cloud?');
+  await form.fill({ Invitation: await invitation(host) });
+  await form.audit('move-peer');
+  await form.click('Replace');
+  await form.sees('Write the new address on your recovery kit');
+  await old.stop();
+  await pod.run('data', 'set', 'notes/after', 'n=1', '--wait', 'confirmed');
+  assert.deepEqual((await pod.ask('peer.list')).peers.map(({ device }) => device.name), ['cloud-2']);
+});
+
 async function linkByWords(laptop, tablet, options = {}) {
   const { start = /^Link (again|to my other device)/, name = 'tablet', finish = 'Done' } = options;
   await laptop.go('Devices');

@@ -112,6 +112,17 @@ async fn a_replacement_gets_the_admin_role_and_the_spaces() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_new_computer_replaces_a_running_one_that_has_a_hosted_space() {
+    let world = World::new();
+    let (ana, _ben, _cloud) = trip(&world).await;
+    let new = empty(&world, "new").await;
+    let flags = format!("--replace Ana {}", words_flag(&world, &ana).await);
+    let (_, replaced) = link_with((&ana, ""), (&new, &flags)).await;
+    assert_eq!(replaced["done"], true, "{replaced}");
+    reads(&new, "plan", "Rome").await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_new_computer_replaces_the_only_one_and_takes_over_its_space() {
     let world = World::new();
     let (mut laptop, new) = (lone_laptop(&world).await, empty(&world, "new").await);

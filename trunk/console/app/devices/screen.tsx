@@ -10,6 +10,7 @@ import { copyState, presenceAndPath } from '../model/devices.js';
 import { size } from '../model/format.js';
 import { isFull } from '../storage/usage.ts';
 import type { Api, Device } from '../types.js';
+import { movePeer } from './move.tsx';
 import { replaceDevice } from './replace.tsx';
 
 export function Devices() {
@@ -64,7 +65,10 @@ function DeviceRow({ device, detail }: { device: Device; detail: string }) {
   const context = usePod();
   const { name, this: isThis } = device;
   const [state, tone] = copyState(device, isFull(useStatus(), device));
-  const replace = () => replaceDevice(context, device, { linkNew: () => linkDevice(context, device) });
+  const replace = () =>
+    !device.trusted && device.connected
+      ? movePeer(context, device)
+      : replaceDevice(context, device, { linkNew: () => linkDevice(context, device) });
   return (
     <Row icon={device.kind} title={name} detail={detail}>
       {!isThis && <Badge tone={tone}>{state}</Badge>}
@@ -73,9 +77,7 @@ function DeviceRow({ device, detail }: { device: Device; detail: string }) {
           Test
         </Button>
       )}
-      {!isThis && (device.trusted || !device.connected) && (
-        <Button kind="quiet" icon="restore" label={`Replace ${name}`} onClick={replace} />
-      )}
+      {!isThis && <Button kind="quiet" icon="restore" label={`Replace ${name}`} onClick={replace} />}
       <Button kind="quiet" icon="edit" label={`Rename ${name}`} onClick={() => renameDevice(context, device)} />
       {!isThis && (
         <Button kind="quiet" icon="trash" label={`Remove ${name}`} onClick={() => removeDevice(context, device)} />

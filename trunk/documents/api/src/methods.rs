@@ -214,7 +214,7 @@ with_folder_rows! {
         { apps: No, space: No, lens: No, console: Yes, audit: No };
     /// Copies everything to a new cloud peer, then removes the old one. Repeat it to resume.
     PeerMove = "peer.move": peer::PeerMoveRequest => peer::PeerMoved, peer::PeerMoveEvent
-        { apps: No, space: No, lens: No, console: No, audit: No };
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
     /// Lists the cloud peers and other known addresses.
     PeerList = "peer.list": Empty => peer::ListAnswer
         { apps: No, space: No, lens: No, console: Yes, audit: No };

@@ -138,11 +138,18 @@ impl Exposure {
         (old, is_connected): (&Member, bool),
     ) -> Result<(), ApiError> {
         let (label, name) = (holding.to_string(), &old.name);
+        let unseen = format!(
+            "this device cannot see whether {name} has sent all its changes to {label}; check that \
+             its status is green"
+        );
         let Some(replica) = holding.replica() else {
             // Otherwise the user has left it.
             if matches!(holding.copies(), Copies::Unknown(_)) {
                 self.losses.push(format!("this device has no copy of {label}"));
                 self.arriving += u64::from(is_connected || !identity.pod_links().is_empty());
+                // The copy may arrive through a cloud peer, after the user has seen the plan.
+                let has_host = Facts::of(identity).await?.others().any(|it| !it.trusted);
+                self.risks.extend((is_connected && has_host).then_some(unseen));
             }
             return Ok(());
         };
@@ -155,10 +162,11 @@ impl Exposure {
             return Ok(());
         }
         if !self.examine(replica, &label, name, &keys).await? && is_connected {
-            self.risks.push(format!(
-                "this device cannot see whether {name} has sent all its changes to {label}; check \
-                 rhizome status there"
-            ));
+            self.risks.push(unseen);
+            // Its files arrive through the space's cloud peer.
+            if !replica.pod_links().is_empty() {
+                self.arriving += block_in_place(|| count_missing(replica, &facts))?;
+            }
         }
         if !facts.voters.iter().any(|voter| keys.contains(voter)) {
             return Ok(());
