@@ -33,6 +33,14 @@ pub struct Discard {
     pub blocks: Vec<Cid>,
 }
 
+impl Discard {
+    /// Decodes a journal record.
+    #[must_use]
+    pub fn read(bytes: &[u8]) -> Option<Self> {
+        decode(bytes).ok().map(|Record { sets, blocks, .. }| Self { sets, blocks })
+    }
+}
+
 #[derive(Serialize, Deserialize)]
 struct Record {
     k: DiscardKind,

@@ -491,6 +491,8 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/hosting/admin",
         &[
+            "root/block",
+            "root/replica",
             "root/store",
             "root/records",
             "root/bucket",

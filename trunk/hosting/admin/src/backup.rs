@@ -9,11 +9,13 @@ mod builder;
 mod copy;
 mod destination;
 mod folder;
+mod losses;
 mod manifest;
 mod restore;
 mod restored;
 mod scratch;
 mod scrub;
+mod sections;
 mod segments;
 mod shared;
 mod store;
@@ -76,7 +78,9 @@ pub struct Created {
     pub backup: Backup,
     /// The size of the files that were read from the host, because they were new or had changed.
     pub copied_bytes: u64,
-    /// Damage that was found in earlier backups, and why old ones still take space.
+    /// Whether the host has corrupt or missing files that the previous backup did not show.
+    pub found_damage: bool,
+    /// The host's losses, damage in earlier backups, and why old ones still take space.
     #[serde(skip)]
     pub warnings: Vec<String>,
 }
@@ -138,21 +142,30 @@ fn write(
         copy::host(dir, &|_| false, &mut builder)?;
     }
     let may_delete = builder.add_last_copies(&history)?;
-    let (manifest, copied_bytes) = builder.finish()?;
+    let (mut manifest, copied_bytes) = builder.finish()?;
     manifest.check(&dir.display().to_string())?;
+    let previous = if options.is_full { history.newest()? } else { previous };
+    let found_damage = previous.is_some_and(|it| losses::record(dir, &it, &mut manifest));
+    warnings.extend(manifest.losses.iter().map(losses::warning));
     let time = moment(manifest.created_ms).replace([':', 'Z'], "");
     let name = format!("{PREFIX}{time}.{:03}Z", manifest.created_ms % 1000);
-    let mut expired = Vec::new();
+    let mut expired = Vec::<String>::new();
     match options.keep {
         Some(keep) if may_delete => expired.extend(history.names().skip(keep.get() - 1)),
         Some(_) => warnings.push(RETENTION_SUSPENDED.to_owned()),
         None => {}
     }
+    expired.retain(|name| manifest.losses.iter().all(|loss| loss.backup != *name));
     warnings.extend(draft.commit(&name, &manifest, &expired)?);
     if is_suspect && let Err(error) = store.set_suspect(&host, false) {
         warnings.push(format!("the next backup checks every file again: {}", describe(&error)));
     }
-    Ok(Created { backup: manifest.summary(store.path(&name)), copied_bytes, warnings })
+    Ok(Created {
+        backup: manifest.summary(store.path(&name)),
+        copied_bytes,
+        found_damage,
+        warnings,
+    })
 }
 
 /// Lists the backups in a folder or bucket.

@@ -176,7 +176,7 @@ async fn create(args: CreateArgs, context: &Context) -> Result<Exit, ApiError> {
     if is_folder {
         context.say("Keep it private: it has the host's keys.");
     }
-    Ok(exit(backup))
+    Ok(if created.found_damage { Exit::Partial } else { exit(backup) })
 }
 
 async fn init(bucket: &BucketArgs, file: PathBuf, context: &Context) -> Result<Exit, ApiError> {

@@ -1,6 +1,7 @@
 //! Assembles a backup, and decides which files it shares with earlier ones.
 
 use super::manifest::{Entry, Hashing, Manifest, Stamp, Unreadable, tenant_of};
+use super::sections::SectionCheck;
 use super::store::{Draft, Earlier, History};
 use super::{Progress, describe};
 use rhizome_api::ApiError;
@@ -80,13 +81,14 @@ impl<'a> Builder<'a> {
         self.draft.begin(name, bytes)?;
         let mut writer = DraftWriter { draft: &mut *self.draft, failure: None };
         let mut hashing = Hashing::new(&mut writer);
-        let read = contents(&mut hashing);
+        let mut check = SectionCheck::new(name, &mut hashing);
+        let (read, is_corrupt) = (contents(&mut check), check.is_corrupt());
         let mut entry = hashing.entry();
         writer.failure.map_or(Ok(()), Err)?;
         if read.is_err() {
             return self.draft.remove(name).map(|()| read);
         }
-        entry.stamp = stamp;
+        (entry.stamp, entry.is_corrupt) = (stamp, is_corrupt);
         self.draft.end(&mut entry)?;
         self.copied_bytes += entry.bytes;
         self.insert(name, entry);

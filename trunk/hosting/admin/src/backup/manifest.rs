@@ -27,6 +27,17 @@ pub(super) struct Manifest {
     pub(super) stamps: BTreeMap<String, Stamp>,
     #[serde(default)]
     pub(super) unreadable: Vec<Unreadable>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) losses: Vec<Loss>,
+}
+
+/// Data that the host lost, and the backup that is held because it may have it.
+#[derive(Clone, Deserialize, Serialize)]
+pub(super) struct Loss {
+    pub(super) tenant: String,
+    pub(super) cause: String,
+    pub(super) backup: String,
+    pub(super) until_ms: u64,
 }
 
 #[derive(Clone, Deserialize, Serialize)]
@@ -38,6 +49,9 @@ pub(super) struct Entry {
     /// In a bucket, the objects that hold the contents.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) chunks: Vec<String>,
+    /// Whether the host's file had a corrupt block.
+    #[serde(default, rename = "corrupt", skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_corrupt: bool,
 }
 
 /// Identifies one state of a source, and is known without reading the source.
@@ -145,7 +159,7 @@ impl<'a> Hashing<'a> {
 
     pub(super) fn entry(&self) -> Entry {
         let (bytes, blake3) = (self.hasher.count(), self.hasher.finalize().to_string());
-        Entry { bytes, blake3, stamp: None, chunks: Vec::new() }
+        Entry { bytes, blake3, stamp: None, chunks: Vec::new(), is_corrupt: false }
     }
 }
 

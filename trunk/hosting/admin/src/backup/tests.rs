@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use tempfile::{TempDir, tempdir};
 
 mod incremental;
+mod losses;
 mod mishaps;
 
 const JOURNAL: &str = "identities/a/store/segments";
