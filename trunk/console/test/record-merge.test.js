@@ -46,7 +46,7 @@ function randomCase(random) {
   const [one, other] = names.map((name) => kind.edits[name].property ?? name);
   if (one === other) return randomCase(random);
   const way = (name) => random.pick(['dav', 'rewrite', ...(kind.edits[name].fields ? ['update', 'save', 'set', 'mcp'] : [])]);
-  return { kind, names, ways: names.map(way) };
+  return { kind, names, ways: names.map(way), isReleased: random.oneIn(3) };
 }
 
 function fixedCase(pair) {
@@ -78,6 +78,19 @@ class Member {
   async documents() {
     const all = await Promise.all(KINDS.map(({ collection }) => this.ask('data.query', { collection })));
     return all.flatMap(({ documents }) => documents);
+  }
+
+  /** Stores the uploads again as the first release with DAV did: in upper case, and with their text. */
+  async storeAsReleased(cases) {
+    const documents = await this.documents();
+    for (const { kind, uid } of cases) {
+      const { path, fields } = documents.find((it) => it.fields.uid === uid);
+      const name = fields.vcard ? 'vcard' : 'icalendar';
+      const lines = fields[name].replace(/^(?!ATTENDEE)[^:]*/gm, (head) => head.toUpperCase());
+      const original = { v: 1, content: kind.base(uid), etag: '0', hash: '0' };
+      await this.ask('data.delete', { path });
+      await this.ask('data.set', { path, fields: { ...fields, [name]: lines, original, davLayout: undefined, reminders: undefined } });
+    }
   }
 
   async editAll(cases, side) {
@@ -159,6 +172,7 @@ test(`offline edits of contacts and events merge (seed ${SEED})`, async (t) => {
   all.push(...Array.from({ length: RANDOM_PAIRS }, () => randomCase(random)));
   all.forEach((one, at) => (one.uid = `record-${at}-0123456789abcdef`));
   for (const one of all) await ana.dav(one, one.kind.base(one.uid));
+  await ana.storeAsReleased(all.filter(({ isReleased }) => isReleased));
   await spaceSettled('Family', ...pods);
 
   await ben.pod.stop();
@@ -173,7 +187,8 @@ test(`offline edits of contacts and events merge (seed ${SEED})`, async (t) => {
   const documents = await ana.documents();
   const of = ({ uid }) => documents.filter(({ fields }) => fields.uid === uid);
   for (const one of independent) {
-    await t.test(one.names.map((name, side) => `${name} (${one.ways[side]})`).join(' and '), async () => {
+    const title = one.names.map((name, side) => `${name} (${one.ways[side]})`).join(' and ');
+    await t.test(one.isReleased ? `${title}, in a released record` : title, async () => {
       const text = await ana.dav(one);
       assert.equal(await ben.dav(one), text);
       check(one, text, of(one));
