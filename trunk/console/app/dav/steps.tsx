@@ -20,7 +20,7 @@ function clients(account: Account): Client[] {
   const webdav = [
     'Add a WebDAV server in the program.',
     SIGN_IN,
-    'Hidden files, such as .gitignore, are read-only.',
+    'Hidden settings of programs, such as .git, are read-only.',
   ];
   const files = { name: 'Files', url, steps: webdav };
   if (!contacts && !calendar) return [files];

@@ -143,16 +143,56 @@ pub async fn copy(
     writer.finish(Wait::of(None, None)).await.map(|()| entry(&copy))
 }
 
-/// Checks that the caller may change a path and everything below it.
+/// Gives a current version another modification time, as a child with the same contents.
 ///
 /// # Errors
 ///
-/// Fails outside the grant, or if one of the paths is hidden.
-pub fn check_movable(context: &dyn Context, folder: &str, path: &str) -> Result<(), ApiError> {
+/// Fails outside the grant, or if the version has been replaced.
+pub async fn set_modified(
+    context: &dyn Context,
+    folder: &str,
+    version: &str,
+    mtime_ms: i64,
+) -> Result<Entry, ApiError> {
+    let replica = &*context.replica()?;
+    let versions = open(context, replica, folder, Use::Write)?;
+    let old = versions.named(version)?;
+    check_changeable(context, &old.path)?;
+    if old.mtime_ms == mtime_ms {
+        return Ok(entry(&old));
+    }
+    if !old.is_current() {
+        let message = format!("cannot set the time of `{}`: the file has changed", old.path);
+        return Err(ApiError::new(Problem::PRECONDITION, message));
+    }
+    let author = Author::of(replica).await?;
+    let new = Version { mtime_ms, ..author.child(&old, old.path.clone()) };
+    let mut writer = Writer::new(versions, author.now_ms);
+    writer.push(std::slice::from_ref(&new), &new.parents).await?;
+    writer.finish(Wait::of(None, None)).await.map(|()| entry(&new))
+}
+
+/// Checks that the caller may change a path and everything below it, and may put all that at `to`.
+///
+/// # Errors
+///
+/// Fails outside the grant, or if one of the paths is protected.
+pub fn check_movable(
+    context: &dyn Context,
+    folder: &str,
+    path: &str,
+    to: Option<&RelPath>,
+) -> Result<(), ApiError> {
     let (replica, path) = (&*context.replica()?, parse_path(path)?);
     let within = open(context, replica, folder, Use::Write)?.current_within(&path)?;
     check_changeable(context, &path)?;
-    within.iter().try_for_each(|version| check_changeable(context, &version.path))
+    for version in within {
+        check_changeable(context, &version.path)?;
+        if let Some((to, rest)) = to.zip(version.path.below(&path)) {
+            check_changeable(context, &parse_path(&format!("{to}/{rest}"))?)?;
+        }
+    }
+    Ok(())
 }
 
 /// Serves `files.move`.

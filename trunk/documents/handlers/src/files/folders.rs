@@ -1,5 +1,6 @@
 //! Folder documents, and the check of an app's grant.
 
+use super::protected::is_protected;
 use super::{Versions, invalid};
 use crate::write::{self, Wait};
 use crate::{Context, Platform};
@@ -178,24 +179,13 @@ pub(super) fn open<'a>(
     Ok(Versions::new(replica, id))
 }
 
-/// Keeps apps from changing hidden paths. `.rhizomeignore` decides which private files are
-/// uploaded, and other programs run commands from files such as `.git/config`.
+/// Keeps apps from changing the paths that configure sync or run commands.
 pub(super) fn check_changeable(context: &dyn Context, path: &RelPath) -> Result<(), ApiError> {
-    context.grant().filter(|_| path.is_hidden() && !is_client_metadata(path)).map_or(
-        Ok(()),
-        |grant| {
-            let message = format!("app {} cannot change the hidden path `{path}`", grant.app);
-            Err(ApiError::new(Problem::NOT_PERMITTED, message))
-        },
-    )
-}
-
-/// The Finder and LibreOffice cannot save without these files. Nothing reads commands from them.
-fn is_client_metadata(path: &RelPath) -> bool {
-    let name = path.name();
-    let is_lock = name.starts_with(".~lock.") && name.ends_with('#');
-    (is_lock || name == ".DS_Store" || name.starts_with("._"))
-        && path.parent().is_none_or(|parent| !parent.is_hidden())
+    context.grant().filter(|_| is_protected(path.as_str())).map_or(Ok(()), |grant| {
+        let reason = "such hidden files configure sync or run commands";
+        let message = format!("app {} cannot change `{path}`: {reason}", grant.app);
+        Err(ApiError::new(Problem::NOT_PERMITTED, message))
+    })
 }
 
 pub(super) fn read(index: &dyn Index, id: FolderId) -> Result<Option<Folder>, ApiError> {

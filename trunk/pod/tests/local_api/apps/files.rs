@@ -84,12 +84,12 @@ async fn an_app_uses_files_only_as_far_as_its_grant_allows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_app_cannot_change_hidden_files() {
+async fn an_app_cannot_change_sync_settings_or_files_that_run_commands() {
     let pod = pod_with_a_port_of_its_own().await;
     let app = grant(&pod, json!({ "write": [ALL] })).await;
     call(&app, "files.create", &json!({ "name": "docs" })).await;
     for (method, path) in
-        [("put", "a"), ("put", "dir/.rhizomeignore"), ("put", ".old"), ("delete", ".old")]
+        [("put", "a"), ("put", "dir/.rhizomeignore"), ("put", ".envrc"), ("delete", ".envrc")]
     {
         let request = json!({ "folder": "docs", "path": path }).to_string();
         let response = pod.ask(&format!("files.{method}"), &request).await.unwrap();
