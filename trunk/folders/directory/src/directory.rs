@@ -382,6 +382,10 @@ impl Disk for Directory {
         self.write(|writer| writer.make_private(path)).unwrap_or(false)
     }
 
+    fn set_modified(&mut self, path: &RelPath, expected: Stamp, mtime_ms: i64) -> bool {
+        self.write(|writer| writer.set_modified(path, expected, mtime_ms)).unwrap_or(false)
+    }
+
     fn creates_private(&mut self) -> bool {
         if self.attached.creates_private.is_none() {
             let probed = self.write(|writer| staging::creates_private(writer.root).map_err(failed));

@@ -6,7 +6,7 @@ use crate::root::{Root, STAGING};
 use rhizome_files::{Kind, PATH_BYTES_MAX};
 use rhizome_folder::{Attributes, DiskError, StageId};
 use std::ffi::{OsStr, OsString};
-use std::fs::FileTimes;
+use std::fs::{File, FileTimes};
 use std::io::{self, BufWriter, ErrorKind, Read, Write};
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -45,14 +45,8 @@ pub(crate) fn stage(
         if root.volume.has_modes && attributes.executable {
             platform::set_executable(&file, true)?;
         }
-        let distance = Duration::from_millis(attributes.mtime_ms.unsigned_abs());
-        let time = match attributes.mtime_ms {
-            0.. => UNIX_EPOCH.checked_add(distance),
-            _ => UNIX_EPOCH.checked_sub(distance),
-        };
-        // FUSE 2 sets both times or neither. A file system that cannot can still store the file.
-        let times = time.map(|time| FileTimes::new().set_accessed(time).set_modified(time));
-        let _ = times.map(|times| file.set_times(times));
+        // A file system that cannot set times can still store the file.
+        set_modified(&file, attributes.mtime_ms);
         Ok(())
     });
     drop(file);
@@ -100,4 +94,16 @@ pub(crate) fn contains(root: &Root, id: StageId) -> io::Result<bool> {
 pub(crate) fn clear(root: &Root) -> io::Result<()> {
     let Some(area) = root.existing_area(STAGING)? else { return Ok(()) };
     area.names()?.iter().try_for_each(|name| area.discard_file(name))
+}
+
+/// Returns whether it succeeded.
+pub(crate) fn set_modified(file: &File, mtime_ms: i64) -> bool {
+    let distance = Duration::from_millis(mtime_ms.unsigned_abs());
+    let time = match mtime_ms {
+        0.. => UNIX_EPOCH.checked_add(distance),
+        _ => UNIX_EPOCH.checked_sub(distance),
+    };
+    // FUSE 2 sets both times or neither.
+    let times = time.map(|time| FileTimes::new().set_accessed(time).set_modified(time));
+    times.is_some_and(|times| file.set_times(times).is_ok())
 }

@@ -210,6 +210,20 @@ impl Writer<'_> {
         Ok(true)
     }
 
+    pub(crate) fn set_modified(
+        &mut self,
+        path: &RelPath,
+        expected: Stamp,
+        mtime_ms: i64,
+    ) -> Result<bool, DiskError> {
+        let (parent, Entry { name, status }) = self.names.resolve(self.root, path)?;
+        let is_expected = (status.size, status.mtime_ns) == (expected.size, expected.mtime_ns);
+        if !matches!(status.kind, Type::File) || !is_expected {
+            return Ok(false);
+        }
+        Ok(staging::set_modified(&parent.dir.open_file(&name).map_err(raced)?, mtime_ms))
+    }
+
     pub(crate) fn remove_directory(&mut self, path: &RelPath) -> Result<(), DiskError> {
         let (parent, entry) = match self.names.resolve(self.root, path) {
             Err(obstacle) if obstacle.is_absence() => return Ok(()),

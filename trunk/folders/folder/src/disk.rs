@@ -216,6 +216,12 @@ pub trait Disk {
         false
     }
 
+    /// Sets the modification time of a file that still has the size and time of `expected`. Returns
+    /// whether it did.
+    fn set_modified(&mut self, _path: &RelPath, _expected: Stamp, _mtime_ms: i64) -> bool {
+        false
+    }
+
     /// The space that is left on the disk, if that is known.
     fn free_bytes(&mut self) -> Option<u64> {
         None

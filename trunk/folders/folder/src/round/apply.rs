@@ -50,6 +50,7 @@ impl Round<'_> {
             (Apply::Adopt(head), Some(old)) => {
                 let entry = Entry::new(head, old.found(), old.racy).after(&old);
                 self.agree(path, entry);
+                self.follow_date(path, &old, head);
                 self.tighten(path, head.id);
                 self.state.queue.waiting.remove(path);
             }
@@ -66,6 +67,21 @@ impl Round<'_> {
             (plan, _) => return Some(plan),
         }
         None
+    }
+
+    /// Applies a version that changes only the modification time, as WebDAV clients do after an
+    /// upload. The scan records the new stamp.
+    fn follow_date(&mut self, path: &RelPath, old: &Entry, head: Summary) {
+        if self.config.writes_disk()
+            && head.kind == Kind::File
+            && let Ok(Lookup::Found(new)) = self.store.lookup(head.id)
+            && new.parents.len() == 1
+            && let Ok(Lookup::Found(before)) = self.store.lookup(old.version.id)
+            && (before.file == new.file && before.mtime_ms != new.mtime_ms)
+            && self.disk.set_modified(path, old.stamp, new.mtime_ms)
+        {
+            self.requests.touch(path.clone(), false);
+        }
     }
 
     /// Why a version must not be written at `path`.
