@@ -1,6 +1,7 @@
 //! iCalendar: each event, task and journal entry becomes a document. Recurrence rules are kept, not
 //! expanded.
 
+mod all_day;
 mod header;
 mod normalize;
 mod notation;
@@ -8,6 +9,7 @@ mod series;
 mod tree;
 mod write;
 mod zone_names;
+mod zone_output;
 mod zones;
 
 use std::collections::BTreeSet;
@@ -29,6 +31,7 @@ use header::Header;
 pub use header::with_settings;
 pub use tree::{Component, LocalTime, Property, TimeZones};
 pub use write::CalendarWriter;
+pub use zone_output::define_zones;
 use zones::{Moment, Zones};
 
 /// The `PRODID` of the files that Rhizome writes.
@@ -96,7 +99,7 @@ fn document(origin: &Origin<'_>, path: &str, lines: Vec<Line>, header: &Header) 
         if value("UID").is_empty() { ["SUMMARY", "DTSTART"] } else { ["UID", "RECURRENCE-ID"] };
     let mut draft = Draft::record(Importer::Calendar, path, &short_hash(names.map(value)));
     draft.has_weak_id = value("UID").len() < UNIQUE_ID_BYTES_MIN;
-    let zones = &normalize::normalize(&mut own, header);
+    let zones = &normalize::normalize(&mut own, header, &mut draft.losses);
     if header.method.as_deref() == Some("CANCEL") {
         match own.iter_mut().find(|line| line.name == "STATUS") {
             Some(status) => status.value = "CANCELLED".to_owned(),

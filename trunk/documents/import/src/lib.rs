@@ -59,13 +59,14 @@ mod twitter;
 mod unpacked;
 mod unsupported;
 mod value;
+mod vcard_version;
 mod zip_source;
 
 use rhizome_lines::field;
 
 pub use bookmarks::bookmarks_html;
 pub use calendar::with_settings;
-pub use calendar::{CalendarWriter, Component, LocalTime, Property, TimeZones};
+pub use calendar::{CalendarWriter, Component, LocalTime, Property, TimeZones, define_zones};
 pub use contacts::vcard_text;
 pub use csv_table::{CELL_BYTES_MAX, COLUMNS_MAX, CSV_BYTES_MAX, TableWriter, split_sheet};
 pub use detect::detect;
@@ -95,6 +96,7 @@ pub use survey::Survey;
 pub use unpacked::{Unpacked, is_zip_of_parts};
 pub use unsupported::{is_zipped_document, undetected_cause};
 pub use value::{MissingAttachment, preview_value, stored_value};
+pub use vcard_version::{VcardVersion, convert_vcard};
 pub use zip_source::{
     ZIP_ENTRIES_MAX, ZIP_RATIO_MAX, ZIP_RATIO_SLACK_BYTES, ZipOpenError, ZipSource,
 };

@@ -33,6 +33,18 @@ pub(crate) fn set(line: &mut Line, date: &str) {
     };
 }
 
+/// Gives an edited date without a year Apple's notation, unless the card has version 4.0. Version
+/// 3.0 has none of its own.
+pub(crate) fn fit_version(lines: &mut [Line], property: &str) {
+    let is_4 = lines.iter().any(|line| line.name == "VERSION" && line.value.trim() == "4.0");
+    if let Some(line) = lines.iter_mut().find(|line| line.name == property && !is_4)
+        && let Some(date) = line.value.strip_prefix("--").and_then(month_and_day)
+    {
+        line.value = format!("1604-{date}");
+        line.set_parameter(OMIT_YEAR, ["1604"]);
+    }
+}
+
 fn month_and_day(text: &str) -> Option<String> {
     let digits = text.split(['T', ' ']).next()?.replace('-', "");
     let is_valid = digits.len() == 4 && digits.bytes().all(|byte| byte.is_ascii_digit());

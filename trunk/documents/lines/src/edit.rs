@@ -32,6 +32,9 @@ pub fn apply_edits(mappings: &[Mapping], fields: &Fields, lines: &mut Vec<Line>)
             }
         };
         replace(lines, &slots, edited);
+        if matches!(shape, Shape::Date) {
+            crate::date::fit_version(lines, property);
+        }
     }
 }
 

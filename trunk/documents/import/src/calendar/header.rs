@@ -51,7 +51,7 @@ impl Header {
             match (line.name.as_str(), line.value.as_str()) {
                 ("BEGIN" | "END", "VCALENDAR") => break,
                 ("BEGIN", "VTIMEZONE") => {
-                    header.zones.add(lines.component("VTIMEZONE").unwrap_or_default());
+                    header.zones.add_from_file(lines.component("VTIMEZONE").unwrap_or_default());
                 }
                 ("BEGIN", _) => {
                     main_events += i64::from(depth == 0);

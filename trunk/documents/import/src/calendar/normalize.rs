@@ -8,14 +8,17 @@ use super::header::Header;
 use super::notation::{LOCAL, Notation, UTC};
 use super::series::{rule_part, set_rule_part};
 use super::zone_names::{fixed_offset_s, from_windows};
-use super::zones::{Zones, civil, offset_text};
+use super::zones::{Moment, Zones, civil, offset_text};
 use crate::content_lines::{Line, find};
+use crate::item::LossKind;
 
-const TIME_PROPERTIES: [&str; 6] = ["DTSTART", "DTEND", "DUE", "RECURRENCE-ID", "EXDATE", "RDATE"];
+pub(super) const TIME_PROPERTIES: [&str; 6] =
+    ["DTSTART", "DTEND", "DUE", "RECURRENCE-ID", "EXDATE", "RDATE"];
 const UTC_PROPERTIES: [&str; 4] = ["CREATED", "LAST-MODIFIED", "DTSTAMP", "COMPLETED"];
 
 /// Normalizes the times of one component. Returns the definitions of their zones.
-pub(super) fn normalize(lines: &mut [Line], header: &Header) -> Zones {
+pub(super) fn normalize(lines: &mut [Line], header: &Header, losses: &mut Vec<LossKind>) -> Zones {
+    losses.extend(super::all_day::repair_dates(lines));
     let mut zones = Zones::default();
     let repeats = find(lines, "RRULE").is_some();
     let start = find(lines, "DTSTART").or(find(lines, "DUE"));
@@ -32,6 +35,11 @@ pub(super) fn normalize(lines: &mut [Line], header: &Header) -> Zones {
         if is_time || UTC_PROPERTIES.contains(&line.name.as_str()) {
             remove_offsets(line, repeats && line.name == "DTSTART", &mut zones);
         }
+    }
+    let start = find(lines, "DTSTART").or(find(lines, "DUE")).and_then(Moment::parse);
+    if let Some(zone) = start.filter(|start| zones.is_disputed(start)).and_then(|it| it.zone) {
+        let guess = format!("the file defines {zone:?} differently: the IANA time zone applies");
+        losses.push(LossKind::Assumed(guess));
     }
     // The end of a rule must be in UTC if the start has a zone.
     let notation = find(lines, "DTSTART").and_then(|line| Notation::of_line(line, &zones));
@@ -72,6 +80,10 @@ fn rejoin_zone(line: &mut Line) {
 /// Takes the zone's definition from the calendar, or else interprets its name.
 fn resolve_zone(line: &mut Line, header: &Header, zones: &mut Zones) {
     let Some(id) = line.parameter("TZID") else { return };
+    if let Some(name) = header.zones.custom_name(id) {
+        zones.share(&header.zones, name);
+        return line.set_parameter("TZID", Some(name));
+    }
     zones.share(&header.zones, id);
     if zones.knows(id) {
         return;

@@ -117,6 +117,11 @@ impl Series {
         self.before.start != self.after.start || self.before.notation != self.after.notation
     }
 
+    /// The day that an exception of an all-day series names, whatever its zone.
+    pub(super) fn stated_day(&self, line: &Line, zones: &Zones) -> Option<DateTime> {
+        self.before.read(line, zones).filter(|_| self.before.notation == Notation::Date)
+    }
+
     /// Moves the rule, `EXDATE` and `RDATE` in the lines of the main component.
     pub(super) fn follow(&mut self, lines: &mut Vec<Line>, zones: &Zones) {
         if self.has_moved()

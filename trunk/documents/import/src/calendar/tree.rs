@@ -1,5 +1,6 @@
 //! A vCard or iCalendar object as a tree, for queries that look at any of its properties.
 
+use super::all_day::midnight_date;
 use super::zone_names::from_windows;
 use super::zones::{Moment, Zones};
 use crate::content_lines::{Line, Lines, component_text};
@@ -127,6 +128,8 @@ impl Property {
     /// The valid times in its value. A period counts as its start.
     pub fn times(&self) -> impl Iterator<Item = LocalTime<'_>> {
         let starts = self.0.value.split(',').filter_map(|value| value.split('/').next());
+        let is_date = self.0.parameter("VALUE") == Some("DATE");
+        let starts = starts.map(move |it| midnight_date(it).filter(|_| is_date).unwrap_or(it));
         starts.filter_map(|start| LocalTime::parse(start, self.0.parameter("TZID")))
     }
 
@@ -154,15 +157,15 @@ impl TimeZones {
     /// Adds the zones that a `VCALENDAR` defines.
     pub fn add(&mut self, calendar: &Component) {
         for zone in calendar.children.iter().filter(|it| it.name == "VTIMEZONE") {
-            self.0.add(zone.lines());
+            self.0.add_from_file(zone.lines());
         }
     }
 
     /// Seconds since 1970 in UTC. A time without a known zone is read as UTC.
     #[must_use]
     pub fn utc(&self, time: LocalTime<'_>) -> i64 {
-        let zone =
-            time.zone.and_then(|id| if self.0.knows(id) { Some(id) } else { from_windows(id) });
+        let zone = time.zone.map(|id| self.0.custom_name(id).unwrap_or(id));
+        let zone = zone.and_then(|id| if self.0.knows(id) { Some(id) } else { from_windows(id) });
         let Property(line) = Property::at("DTSTART", LocalTime { zone, is_date: false, ..time });
         let micros = Moment::parse(&line).and_then(|moment| self.0.utc(&moment));
         micros.map_or(time.seconds, |micros| micros / MICROS)

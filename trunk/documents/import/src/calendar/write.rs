@@ -99,7 +99,8 @@ impl CalendarWriter {
             text += &folded(&[self.recurrence_id(one)]);
             written = one.offset;
         }
-        text + &self.components[written..] + "END:VCALENDAR\r\n"
+        text.extend([&self.components[written..], "END:VCALENDAR\r\n"]);
+        super::define_zones(&text).unwrap_or(text)
     }
 
     /// Adds the document's zones, and renames those that another document defines differently.
@@ -162,7 +163,9 @@ impl CalendarWriter {
             Some(series) if is_edited || series.has_moved() || is_detached(series) => {
                 let is_final =
                     stored.is_some() && is_edited && series.after.may_include(one.time, zones);
-                let time = if is_final { one.time } else { series.occurrence(one.time, zones) };
+                let stated = series.stated_day(&line, zones).filter(|_| !is_edited);
+                let time = stated.unwrap_or(one.time);
+                let time = if is_final { time } else { series.occurrence(time, zones) };
                 series.after.notation.write(&mut line, time, zones);
             }
             None if is_edited => one.notation.write(&mut line, one.time, zones),

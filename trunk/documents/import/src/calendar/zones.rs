@@ -17,6 +17,10 @@ use crate::time::from_utc;
 /// IANA database: some programs write a zone's entire history.
 const STORED_BYTES_MAX: usize = 2_000;
 
+/// Marks a definition that was generated for output. It is not stored, so that importing an export
+/// changes no event.
+pub(super) const GENERATED: &str = "X-RHIZOME-GENERATED";
+
 /// Line limit of a zone definition, which is evaluated for every event.
 const LINES_MAX: usize = 4_000;
 
@@ -71,6 +75,7 @@ pub(super) fn civil(text: &str) -> Option<DateTime> {
 #[derive(Default)]
 pub(super) struct Zones {
     defined: BTreeMap<String, Arc<Definition>>,
+    custom_names: BTreeMap<String, String>,
 }
 
 struct Definition {
@@ -86,12 +91,40 @@ impl Zones {
         self.defined.entry(id.text().trim().to_owned()).or_insert_with_key(|id| {
             let text = format!("BEGIN:VTIMEZONE\n{}END:VTIMEZONE\n", content_lines::stored(&lines));
             let iana = iana(id);
-            Arc::new(Definition {
-                lines,
-                stored: (iana.is_none() || text.len() <= STORED_BYTES_MAX).then_some(text),
-                iana,
-            })
+            let is_worth = text.len() <= STORED_BYTES_MAX && find(&lines, GENERATED).is_none();
+            let stored = (iana.is_none() || is_worth).then_some(text);
+            Arc::new(Definition { lines, stored, iana })
         });
+    }
+
+    /// Like [`Self::add`], and also under a [`Self::custom_name`] if it needs one.
+    pub(super) fn add_from_file(&mut self, lines: Vec<Line>) {
+        let id = find(&lines, "TZID").map(|it| it.text().trim().to_owned()).unwrap_or_default();
+        let is_new = lines.len() <= LINES_MAX && !self.defined.contains_key(&id);
+        if is_new && iana(&id).is_some_and(|zone| redefines(&id, &zone, &lines)) {
+            let (name, mut copy) = (format!("{id} (custom)"), lines.clone());
+            copy.retain(|line| line.name != "TZID");
+            copy.insert(0, Line::new("TZID", escape(&name)));
+            self.add(copy);
+            self.custom_names.insert(id, name);
+        }
+        self.add(lines);
+    }
+
+    /// The id under which to use the file's definition of `id`, if that gives an IANA abbreviation
+    /// such as `GMT` other offsets. Under its own id, most readers would ignore the definition.
+    pub(super) fn custom_name(&self, id: &str) -> Option<&str> {
+        self.custom_names.get(id).map(String::as_str)
+    }
+
+    /// Whether the file and the IANA database disagree about a time that is not in a transition.
+    pub(super) fn is_disputed(&self, moment: &Moment<'_>) -> bool {
+        let Some(definition) = moment.zone.and_then(|id| self.defined.get(id)) else {
+            return false;
+        };
+        let times = [moment.local, moment.local.saturating_add(SignedDuration::from_hours(3))];
+        let differs = |zone| times.iter().all(|it| disagree(zone, &definition.lines, *it));
+        definition.iana.as_ref().is_some_and(differs)
     }
 
     /// Adds a definition, under a new id if its own already has another meaning. Returns the old
@@ -160,28 +193,50 @@ impl Zones {
         let (id, local) = (moment.zone?, moment.local);
         let defined = self.defined.get(id);
         if let Some(zone) = defined.map_or_else(|| iana(id), |it| it.iana.clone()) {
-            let utc = TimeZone::UTC.to_datetime(zone.to_timestamp(local).ok()?);
-            return Some(local.duration_since(utc).as_secs());
+            return iana_offset_s(&zone, local);
         }
-        let observances = defined?.lines.split(|line| line.name == "BEGIN").skip(1);
-        let latest = observances
-            .clone()
-            .filter_map(|lines| Some((last_onset(lines, local)?, lines)))
-            .max_by_key(|(onset, _)| *onset);
-        let offset = match latest {
-            Some((_, lines)) => find(lines, "TZOFFSETTO"),
-            None => find(
-                observances.min_by_key(|lines| find(lines, "DTSTART").map(|it| &it.value))?,
-                "TZOFFSETFROM",
-            ),
-        };
-        let digits: i64 = offset?.value.trim().get(..5)?.parse().ok()?;
-        Some(digits / 100 * 3_600 + digits % 100 * 60)
+        defined_offset_s(&defined?.lines, local)
     }
 }
 
+fn iana_offset_s(zone: &TimeZone, local: DateTime) -> Option<i64> {
+    let utc = TimeZone::UTC.to_datetime(zone.to_timestamp(local).ok()?);
+    Some(local.duration_since(utc).as_secs())
+}
+
+fn defined_offset_s(definition: &[Line], local: DateTime) -> Option<i64> {
+    let observances = definition.split(|line| line.name == "BEGIN").skip(1);
+    let latest = observances
+        .clone()
+        .filter_map(|lines| Some((last_onset(lines, local)?, lines)))
+        .max_by_key(|(onset, _)| *onset);
+    let offset = match latest {
+        Some((_, lines)) => find(lines, "TZOFFSETTO"),
+        None => find(
+            observances.min_by_key(|lines| find(lines, "DTSTART").map(|it| &it.value))?,
+            "TZOFFSETFROM",
+        ),
+    };
+    let digits: i64 = offset?.value.trim().get(..5)?.parse().ok()?;
+    Some(digits / 100 * 3_600 + digits % 100 * 60)
+}
+
+/// A definition's offsets are read without their seconds.
+fn disagree(zone: &TimeZone, definition: &[Line], local: DateTime) -> bool {
+    let offsets = iana_offset_s(zone, local).zip(defined_offset_s(definition, local));
+    offsets.is_some_and(|(known, defined)| (known - defined).abs() >= 60)
+}
+
+/// Whether a definition gives `id` another meaning. The name of a place has only one: a definition
+/// that differs is out of date. `UTC` also stands for the suffix `Z`.
+fn redefines(id: &str, zone: &TimeZone, definition: &[Line]) -> bool {
+    let is_place = zone.iana_name().is_some_and(|it| it.contains('/') && !it.starts_with("Etc/"));
+    let seasons = [1, 7].map(|month| DateTime::constant(2025, month, 15, 12, 0, 0, 0));
+    !is_place && id != "UTC" && seasons.into_iter().any(|it| disagree(zone, definition, it))
+}
+
 /// Looks up `Europe/Berlin`, also behind a prefix such as `/mozilla.org/20050126_1/`.
-fn iana(id: &str) -> Option<TimeZone> {
+pub(super) fn iana(id: &str) -> Option<TimeZone> {
     if id == "UTC" {
         return Some(TimeZone::UTC);
     }

@@ -294,3 +294,48 @@ fn a_resource_is_one_event_with_the_ids_of_an_import() {
     let busy = read(&text.replace("VEVENT", "VFREEBUSY"));
     assert!(matches!(busy, Err(ResourceError::UnsupportedComponent)));
 }
+
+#[test]
+fn a_file_may_give_an_abbreviation_its_own_offsets() {
+    let run = Run::new(&*case("defined-zone.ics"), Calendar);
+    let field = |title: &str, name: &str| {
+        let mut all = run.items.iter().map(|item| &item.fields);
+        all.find(|it| it["title"].as_text() == Some(title)).unwrap()[name].to_json()
+    };
+    assert_eq!(field("Call", "start"), time("2026-07-01T08:00:00Z"));
+    assert_eq!(field("Fair", "allDay"), json!(true));
+    let text = exported(&run);
+    assert!(text.contains("\nDTSTART;VALUE=DATE:20260801\n"), "{text}");
+    let again = Run::new(&file("Work.ics", text), Calendar);
+    assert_eq!(again.column("start"), run.column("start"));
+}
+
+#[test]
+fn a_contradictory_time_gets_a_warning() {
+    let outdated = "BEGIN:VTIMEZONE\nTZID:Europe/Berlin\nBEGIN:STANDARD\nDTSTART:19700101T000000\n\
+        TZOFFSETFROM:+0100\nTZOFFSETTO:+0100\nEND:STANDARD\nEND:VTIMEZONE";
+    for (start, warning) in [
+        ("DTSTART;TZID=Europe/Berlin:20260701T110000", "IANA time zone applies"),
+        ("DTSTART;VALUE=DATE:20260701T090000Z", "keeps its time"),
+    ] {
+        let run = Run::new(&source(outdated, start), Calendar);
+        assert_eq!(run.column("start"), json!([time("2026-07-01T09:00:00Z")]));
+        assert!(run.report.contains(warning), "{}", run.report);
+    }
+}
+
+#[test]
+fn an_exception_in_a_zone_follows_its_all_day_series() {
+    let series = "DTSTART;VALUE=DATE:20270107\nRRULE:FREQ=WEEKLY";
+    let moved = "RECURRENCE-ID;TZID=Europe/Berlin:20270114T000000\nDTSTART;VALUE=DATE:20270116";
+    let changes = json!({ "start": time("2027-01-08T00:00Z") });
+    check_edit(&[series, moved], &changes, &["RECURRENCE-ID;VALUE=DATE:20270115"]);
+}
+
+#[test]
+fn an_export_defines_every_zone_that_it_uses() {
+    let flight =
+        "DTSTART;TZID=Europe/Berlin:20260701T110000\nDTEND;TZID=Asia/Tokyo:20260702T070000";
+    let zones = ["BEGIN:VTIMEZONE\nTZID:Europe/Berlin", "BEGIN:VTIMEZONE\nTZID:Asia/Tokyo"];
+    check_edit(&[flight], &json!({ "title": "Flight" }), &zones);
+}
