@@ -93,6 +93,16 @@ pub fn prepare(checks: &[&Check], root: &Path, is_nightly: bool) {
             println!("{output}Tests that need snac are skipped.");
         }
     }
+    if is_nightly && is_missing("joplin") {
+        println!("Installing joplin");
+        let arguments =
+            ["-c", include_str!("install-joplin.sh"), &folder(root).display().to_string()];
+        if let Outcome::Failed { output } = Step::program("sh").with(&arguments).run(root, false) {
+            println!(
+                "{output}Tests that need joplin are skipped. They need npm and a C++ compiler."
+            );
+        }
+    }
     let missing = DEBIAN.into_iter().filter(|(name, _)| is_missing(name));
     let packages: Vec<&str> = missing.map(|(_, package)| package).collect();
     if !packages.is_empty() {

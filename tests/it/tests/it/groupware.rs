@@ -4,6 +4,7 @@ mod clients;
 mod devices;
 mod imports;
 mod protocol;
+mod quirks;
 mod released;
 
 use crate::spaces::{attempt, run};
@@ -30,6 +31,9 @@ const SERIES: &str = "BEGIN:VCALENDAR\r\nPRODID:-//Example//EN\r\nVERSION:2.0\r\
     END:VEVENT\r\nBEGIN:VEVENT\r\nUID:choir-0123456789abcdef\r\nDTSTAMP:20270101T000000Z\r\n\
     RECURRENCE-ID:20270111T180000Z\r\nDTSTART:20270112T180000Z\r\nSUMMARY:Concert\r\n\
     END:VEVENT\r\nEND:VCALENDAR\r\n";
+
+const DEFAULT_ALARM: &str =
+    "<c:default-alarm-vevent-datetime>TRIGGER:-PT5M</c:default-alarm-vevent-datetime>";
 
 struct Account {
     url: String,
@@ -103,6 +107,11 @@ impl Account {
         self.xml("REPORT", path, "sync-collection", &content)
     }
 
+    fn set_property(&self, path: &str, property: &str) -> Reply {
+        let content = format!("<set><prop>{property}</prop></set>");
+        self.xml("PROPPATCH", path, "propertyupdate", &content).is(207)
+    }
+
     fn create_family_calendar(&self) {
         let name = "<set><prop><displayname>Family</displayname></prop></set>";
         self.xml("MKCALENDAR", FAMILY, "c:mkcalendar", name).is(201);
@@ -162,6 +171,7 @@ pub fn plant(node: &Node) {
     account.put(ZOE, &card_with_photo()).is(201);
     account.create_family_calendar();
     account.send("MKCALENDAR", "/dav/calendars/empty/", &[], "").is(201);
+    account.set_property("/dav/calendars/", DEFAULT_ALARM).has("200 OK");
 }
 
 /// Checks that a client gets the data of [`plant`] at the same URLs. Importing an export encrypts
@@ -174,6 +184,7 @@ pub fn read_planted(node: &Node) -> Result<(), String> {
     let is_whole = card.eq_ignore_ascii_case(&sent)
         && card.contains(&photo())
         && found[1].body == SERIES
+        && found[2].body.contains("TRIGGER:-PT5M")
         && found[2].texts("displayname") == ["Calendars", "Calendar", "empty", "Family"];
     is_whole.then_some(()).ok_or_else(|| format!("{found:?}"))
 }

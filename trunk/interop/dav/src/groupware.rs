@@ -1,9 +1,10 @@
 //! CardDAV (RFC 6352) and CalDAV (RFC 4791) over the collections `contacts` and `events`.
 //!
-//! - Syntax: `target` (URLs), `xml`, `request`, `conditions`, `multistatus`, `failure`
+//! - Syntax: `target` (URLs), `xml`, `request`, `conditions`, `multistatus`, `failure`, `versions`
 //! - Queries: `filter`, `occurrences`, `reminders`
-//! - Documents as resources: `resource`, `mapping`, `calendar`, `catalog`, `change_log`
-//! - Methods: `objects`, `collections`, `properties`, `reports`; they do their I/O through `store`
+//! - Documents as resources: `resource`, `mapping`, `calendar`, `settings`, `catalog`, `change_log`
+//! - Methods: `objects`, `collections`, `download`, `properties`, `reports`, `expansion`,
+//!   `principals`; they do their I/O through `store`
 //!
 //! `docs/format/contacts-calendars.md` specifies what is stored.
 
@@ -13,6 +14,8 @@ mod catalog;
 mod change_log;
 mod collections;
 mod conditions;
+mod download;
+mod expansion;
 mod failure;
 mod filter;
 mod layout;
@@ -20,15 +23,18 @@ mod mapping;
 mod multistatus;
 mod objects;
 mod occurrences;
+mod principals;
 mod properties;
 pub(crate) mod reminders;
 mod reports;
 mod request;
 mod resource;
+mod settings;
 mod store;
 mod target;
 #[cfg(test)]
 mod tests;
+mod versions;
 pub(crate) mod xml;
 
 pub use occurrences::agenda::{AgendaEntry, agenda};
@@ -66,7 +72,8 @@ pub(crate) async fn handle(state: &State, session: &Session, request: Request) -
     let response = async {
         let realm = Realm::of(session.identity());
         let target = Target::parse(head.uri.path(), &realm).ok_or_else(Failure::not_found)?;
-        let reads = ["OPTIONS", "GET", "HEAD", "PROPFIND", "REPORT"];
+        // PROPPATCH refuses each property instead: macOS stops syncing after a 403.
+        let reads = ["OPTIONS", "GET", "HEAD", "PROPFIND", "REPORT", "PROPPATCH"];
         let is_write = !reads.contains(&head.method.as_str());
         if target.kind().is_some_and(|kind| !kind.is_granted(session, is_write)) {
             return Err(Failure::condition("D:need-privileges"));
@@ -84,7 +91,7 @@ pub(crate) async fn handle(state: &State, session: &Session, request: Request) -
         })
     };
     let response = response.await.unwrap_or_else(IntoResponse::into_response);
-    ([("dav", COMPLIANCE), ("allow", ALLOW)], response).into_response()
+    ([("dav", COMPLIANCE), ("ms-author-via", "DAV"), ("allow", ALLOW)], response).into_response()
 }
 
 fn dispatch(
@@ -97,10 +104,8 @@ fn dispatch(
     match (method.as_str(), store, target) {
         ("OPTIONS", ..) => Ok(StatusCode::OK.into_response()),
         ("PROPFIND", ..) => properties::find(session, store, target, headers, body),
-        ("PROPPATCH", ..) => {
-            collections::patch(&Realm::of(session.identity()), store, target, body)
-        }
-        ("REPORT", ..) => reports::run(session, store, target, body),
+        ("PROPPATCH", ..) => collections::patch(session, store, target, body),
+        ("REPORT", ..) => reports::run(session, store, target, headers, body),
         ("MKCALENDAR" | "MKCOL", ..) => collections::create(store, target, method == "MKCOL", body),
         ("GET" | "HEAD", Some(store), Target::Object(_, at)) => objects::get(store, at, headers),
         ("PUT", Some(store), Target::Object(_, at)) => objects::put(store, at, headers, body),
@@ -109,10 +114,10 @@ fn dispatch(
         ("DELETE", Some(store), Target::Collection(_, id)) => {
             collections::delete(store, id, headers)
         }
+        ("GET" | "HEAD", Some(store), Target::Collection(_, id)) => {
+            download::collection(store, id, headers)
+        }
         ("GET" | "HEAD", ..) => {
-            if let (Some(store), Target::Collection(_, id)) = (store, target) {
-                store.lock()?.calendar(id)?.ok_or_else(Failure::not_found)?;
-            }
             Ok("Enter this address in a contacts or calendar program.\n".into_response())
         }
         _ => Err(Failure::plain(StatusCode::METHOD_NOT_ALLOWED, "method not allowed at this URL")),

@@ -136,7 +136,7 @@ impl Running {
         let address = socket.local_addr().map_err(failed)?;
         let certificate = Arc::new(block_in_place(|| certificate::open(node.dir(), settings))?);
         let host_check = from_fn_with_state(Arc::clone(&certificate), check_host);
-        let app = router::routes()
+        let app = router::routes_with_top()
             .layer(host_check)
             .layer(Extension(router::Https))
             .with_state(node.clone());

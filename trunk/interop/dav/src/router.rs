@@ -23,8 +23,14 @@ use std::sync::{Arc, Mutex};
 pub(crate) struct Https;
 
 pub(crate) fn routes() -> Router<Node> {
-    let paths = ["/dav", ROOT, "/dav/{*path}", "/.well-known/caldav", "/.well-known/carddav"];
-    paths.into_iter().fold(Router::new(), |router, path| router.route(path, any(serve)))
+    let known = ["caldav", "caldav/", "carddav", "carddav/"].map(|it| format!("/.well-known/{it}"));
+    let paths = ["/dav", ROOT, "/dav/{*path}"].into_iter().chain(known.iter().map(String::as_str));
+    paths.fold(Router::new(), |router, path| router.route(path, any(serve)))
+}
+
+/// Adds `/`, which Windows probes before it mounts any path. On the app port, apps are there.
+pub(crate) fn routes_with_top() -> Router<Node> {
+    routes().route("/", any(serve))
 }
 
 async fn serve(
@@ -73,6 +79,11 @@ async fn respond(node: &Node, from: IpAddr, request: Request) -> Response {
     }
     if request.uri().path().starts_with("/.well-known/") {
         return (StatusCode::MOVED_PERMANENTLY, [(header::LOCATION, ROOT)]).into_response();
+    }
+    match (request.method().as_str(), request.uri().path()) {
+        ("OPTIONS", "/") => return webdav::top_options(),
+        (method, "/") if method != "PROPFIND" => return StatusCode::NOT_FOUND.into_response(),
+        _ => {}
     }
     let apps = node.state::<Apps>();
     if apps.check().is_err() {

@@ -8,19 +8,21 @@ mod file;
 mod filesystem;
 mod location;
 mod locks;
+mod modified;
 mod properties;
 mod request;
 mod storage;
 mod upload;
 
-pub(crate) use location::{servable_folder, serves, url_path};
+pub(crate) use location::{PREFIX, servable_folder, serves, url_path};
+pub(crate) use storage::folders;
 
 use crate::Session;
 use crate::response::{from_error, plain};
 use axum::body::Body;
 use axum::extract::Request;
-use axum::http::{Method, StatusCode};
-use axum::response::Response;
+use axum::http::{HeaderValue, Method, StatusCode};
+use axum::response::{IntoResponse, Response};
 use dav_server::DavHandler;
 use filesystem::Filesystem;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -33,6 +35,9 @@ use rhizome_identity::IdentityId;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::SystemTime;
+
+/// Replaces the library's list, which includes partial updates.
+const COMPLIANCE: &str = "1, 2, 3";
 
 /// The locks of each identity and space.
 #[derive(Default)]
@@ -52,27 +57,39 @@ pub(crate) async fn handle(state: &State, session: &Session, request: Request) -
     }
 }
 
+/// The response to `OPTIONS /`. It is the same for everybody, and Office sends no credentials.
+pub(crate) fn top_options() -> Response {
+    [("dav", COMPLIANCE), ("ms-author-via", "DAV"), ("allow", "OPTIONS, PROPFIND")].into_response()
+}
+
 async fn perform(
     session: Session,
     locks: Arc<Locks>,
     checked: Checked,
 ) -> Result<Response, ApiError> {
-    let Checked { request, path, writes, intent } = checked;
+    let Checked { request, path, writes, intent, requested, times } = checked;
     let _guard = if writes { Some(locks.writing.lock().await) } else { None };
     locks.expire(SystemTime::now()).await;
     let is_download = request.method() == Method::GET;
+    let is_dated = intent.mtime_ms.is_some();
     let filesystem = Filesystem::new(session, intent);
     let handler = DavHandler::<()>::builder()
-        .strip_prefix(location::PREFIX)
+        .strip_prefix(PREFIX)
         .filesystem(Box::new(filesystem.clone()))
         .locksystem(locks.system())
         .methods(request::methods())
         .autoindex(false)
         .read_buf_size(PART_BYTES)
         .build_handler();
-    let (parts, mut body) = handler.handle(request).await.into_parts();
+    let (mut parts, mut body) = handler.handle(request).await.into_parts();
     if let Some(token) = parts.headers.get("lock-token").and_then(|token| token.to_str().ok()) {
-        locks.track(path, token).await?;
+        locks.track(path.clone(), token).await?;
+    }
+    if let Some(compliance) = parts.headers.get_mut("dav") {
+        *compliance = HeaderValue::from_static(COMPLIANCE);
+    }
+    if is_dated && parts.status.is_success() {
+        parts.headers.insert(modified::HEADER, HeaderValue::from_static("accepted"));
     }
     // The library does its work while the body is read. A later error aborts a download.
     let body = if is_download {
@@ -81,7 +98,16 @@ async fn perform(
             None => Body::empty(),
         })
     } else {
-        body.map_ok(|bytes| bytes.to_vec()).try_concat().await.map(Body::from)
+        let mut whole = body.map_ok(|bytes| bytes.to_vec()).try_concat().await;
+        if let (StatusCode::MULTI_STATUS, Ok(xml)) = (parts.status, &mut whole) {
+            let mut text = properties::with_missing(&String::from_utf8_lossy(xml), &requested);
+            if let Some(times) = times {
+                filesystem.check()?;
+                text = times.apply(&filesystem.session, &path, text).await?;
+            }
+            *xml = text.into_bytes();
+        }
+        whole.map(Body::from)
     };
     filesystem.check()?;
     let body = body.map_err(|error| ApiError::from_error(Problem::INTERNAL, &error))?;

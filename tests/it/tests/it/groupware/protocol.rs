@@ -32,8 +32,8 @@ async fn refused_requests_get_their_status_and_store_nothing() {
     dav.put(CHOIR, CARD).is(403);
     dav.put(CHOIR, &SERIES.replace("END:VCALENDAR", "")).is(403).has("valid-calendar-data");
     dav.put(CHOIR, &SERIES.replacen("UID:", "UID:x", 1)).is(403).has("calendar-object-resource");
-    dav.put(&other, CARD).is(403).has("no-uid-conflict").has(ZOE);
-    dav.put(ZOE, &CARD.replace("UID:", "UID:x")).is(403).has("no-uid-conflict");
+    dav.put(&other, CARD).is(409).has("no-uid-conflict").has(ZOE);
+    dav.put(ZOE, &CARD.replace("UID:", "UID:x")).is(409).has("no-uid-conflict");
     dav.put("/dav/calendars/absent/a.ics", SERIES).is(409);
     dav.send("PUT", ZOE, &["If-Match: \"stale\""], &edited).is(412);
     dav.send("PUT", ZOE, &["If-None-Match: *"], &edited).is(412);
@@ -55,8 +55,10 @@ async fn refused_requests_get_their_status_and_store_nothing() {
 }
 
 fn check_occurrence_limit(dav: &Account) {
-    // The series ends in January, but too late to find that out.
-    dav.put(CHOIR, &SERIES.replace("WEEKLY", "MINUTELY;COUNT=10001")).is(204);
+    let daily = "/dav/calendars/family/daily.ics";
+    let old = SERIES.replace("20270104", "19950104").replace("choir-", "daily-");
+    dav.put(daily, &old.replace("WEEKLY", "DAILY")).is(201);
+    dav.put(CHOIR, &SERIES.replace("WEEKLY", "MINUTELY;BYSECOND=1,2")).is(204);
     let june = "start='20270601T000000Z' end='20270602T000000Z'";
     let query = |property: &str| {
         let content = format!(
@@ -68,9 +70,10 @@ fn check_occurrence_limit(dav: &Account) {
     };
     query("<getetag/>").is(207).has(CHOIR);
     let expand = format!("<c:calendar-data><c:expand {june}/></c:calendar-data>");
-    query(&expand).is(403).has("max-instances");
-    dav.put(CHOIR, &SERIES.replace("WEEKLY", "MINUTELY;COUNT=10000")).is(204);
-    assert!(query(&expand).is(207).texts("href").is_empty());
+    // A rule that is not evaluated is left to the client.
+    query(&expand).is(207).has("RRULE:FREQ=MINUTELY").has("DTSTART:20270601T180000Z");
+    dav.put(CHOIR, &SERIES.replace("WEEKLY", "MINUTELY;COUNT=10001")).is(204);
+    assert_eq!(query(&expand).is(207).texts("href"), [daily]);
 }
 
 fn check_racing_writes(dav: &Account, etag: &str) {

@@ -73,7 +73,9 @@ async fn a_password_opens_only_its_grant_until_it_is_revoked() {
     account.expect(&format!("PROPFIND {}", added["contacts_url"].as_str().unwrap()), 403).await;
     only_its_own_origin_is_served(&account).await;
     account.send("PROPFIND .", &[("host", "other.invalid")], "", 403).await;
-    for line in ["GET /.well-known/caldav", "PROPFIND /.well-known/carddav"] {
+    for line in
+        ["GET /.well-known/caldav", "PROPFIND /.well-known/carddav", "GET /.well-known/carddav/"]
+    {
         assert_eq!(account.expect(line, 301).await.headers["location"], "/dav/");
     }
     let api = account.client.post(account.url.join("/v1/files.folders").unwrap());
@@ -149,6 +151,10 @@ async fn the_https_listener_serves_only_dav_and_survives_a_restart() {
     phone.send("PUT a.txt", &[], "over TLS", 201).await;
     for line in ["GET /", "POST /v1/status", "GET /v1/device", "GET /v1/consent"] {
         phone.expect(line, 404).await;
+    }
+    assert_eq!(phone.expect("OPTIONS /", 200).await.headers["dav"], "1, 2, 3");
+    for (line, member) in [("PROPFIND /", ">/dav/<"), ("PROPFIND /dav", ">/dav/files/<")] {
+        assert!(phone.expect(line, 207).await.body.contains(member));
     }
     only_its_own_origin_is_served(&phone).await;
     phone.send("GET a.txt", &[("host", "other.invalid")], "", 403).await;

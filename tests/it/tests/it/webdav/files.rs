@@ -2,7 +2,7 @@
 
 use super::{Account, with_folder};
 use crate::spaces::run;
-use crate::support::World;
+use crate::support::{PATIENCE, World, until};
 use data_encoding::BASE64;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -68,7 +68,7 @@ async fn an_interrupted_overtaken_or_revoked_upload_stores_nothing() {
 async fn refused_requests_change_nothing_and_deleted_files_can_be_restored() {
     let world = World::new();
     let (laptop, account) = with_folder(&world).await;
-    for path in ["dir/a.html", "repo/.settings", "repo/b.txt"] {
+    for path in ["dir/a.html", "repo/.envrc", "repo/b.txt", "code/a.js"] {
         laptop.files.write(path, "0123456789");
     }
     laptop.folder(&["wait"]);
@@ -108,7 +108,7 @@ async fn refusals(account: &Account) {
     for line in [
         "PUT .rhizomeignore",
         "MKCOL .git",
-        "PUT repo/.settings",
+        "PUT repo/.envrc",
         "DELETE repo",
         "DELETE .",
         "DELETE ..",
@@ -134,6 +134,10 @@ async fn refusals(account: &Account) {
         ("MOVE dir/a.html", ("destination", "/dav/files/docs/dir"), 403),
         ("MOVE repo", ("destination", "/dav/files/docs/dir"), 403),
         ("MOVE dir", ("destination", "/dav/files/docs/../other/dir"), 403),
+        ("MOVE dir", ("destination", "/dav/files/docs/.git"), 403),
+        ("MOVE code", ("destination", "/dav/files/docs/.tool"), 403),
+        ("COPY code", ("destination", "/dav/files/docs/.tool"), 403),
+        ("PUT dir/a.html", ("x-oc-mtime", "soon"), 400),
         ("COPY dir", ("destination", "/dav/files/docs/"), 403),
     ] {
         account.send(line, &[header], "", status).await;
@@ -143,4 +147,55 @@ async fn refusals(account: &Account) {
     for (body, status) in [(deep, 400), (dtd, 400), (large, 413)] {
         account.send("PROPPATCH dir/a.html", &[], &body, status).await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn file_managers_use_hidden_names_keep_dates_and_see_the_free_space() {
+    let world = World::new();
+    let (laptop, account) = with_folder(&world).await;
+    let to = |path| [("destination", path)];
+    for line in ["MKCOL .lock/", "MKCOL repo", "PUT repo/.gitignore", "PUT .a.sh.Xy12Zq"] {
+        account.expect(line, 201).await;
+    }
+    account.send("MOVE .a.sh.Xy12Zq", &to("/dav/files/docs/a.sh"), "", 201).await;
+    account.send("MOVE repo", &to("/dav/files/docs/project"), "", 201).await;
+    account.expect("DELETE project", 204).await;
+
+    let date = async || account.expect("HEAD a.txt", 200).await.headers["last-modified"].clone();
+    let put = account.send("PUT a.txt", &[("x-oc-mtime", "1000000000")], "a", 201).await;
+    assert_eq!(put.headers["x-oc-mtime"], "accepted");
+    assert_eq!(date().await, "Sun, 09 Sep 2001 01:46:40 GMT");
+    laptop.files.receives("a.txt", "a").await;
+    account.send("PUT a.txt", &[("x-oc-mtime", "1000000001.5")], "a", 204).await;
+    assert_eq!(date().await, "Sun, 09 Sep 2001 01:46:41 GMT");
+    let windows = "<Win32LastModifiedTime xmlns='urn:schemas-microsoft-com:'>";
+    for (open, name, time) in [
+        ("<getlastmodified>", "getlastmodified", "Mon, 01 Feb 2010 10:00:00 GMT"),
+        (windows, "Win32LastModifiedTime", "Tue, 02 Feb 2010 10:00:00 GMT"),
+    ] {
+        let body =
+            SET_COLOUR.replace(r#"<colour xmlns="urn:example">green"#, &format!("{open}{time}"));
+        let body = body.replace("colour", name);
+        assert!(account.send("PROPPATCH a.txt", &[], &body, 207).await.body.contains("200 OK"));
+        assert_eq!(date().await, time);
+    }
+    until("the date reaches the disk", PATIENCE, async || {
+        let time = std::fs::metadata(laptop.files.path("a.txt")).unwrap().modified().unwrap();
+        let seconds = time.duration_since(std::time::UNIX_EPOCH).unwrap().as_secs();
+        if seconds == 1_265_104_800 { Ok(()) } else { Err(seconds.to_string()) }
+    })
+    .await;
+    laptop.folder(&["wait"]);
+    assert_eq!(date().await, "Tue, 02 Feb 2010 10:00:00 GMT");
+
+    let find = async |name: &str| {
+        let body = format!("<propfind xmlns='DAV:'><prop><{name}/></prop></propfind>");
+        let utf_16 = String::from_iter(body.chars().flat_map(|it| [it, '\0']));
+        account.send("PROPFIND .", &[("depth", "0")], &utf_16, 207).await.body
+    };
+    let quota = find("quota-available-bytes").await;
+    let free = quota.split("quota-available-bytes>").nth(1).unwrap().split('<').next().unwrap();
+    assert!(free.parse::<u64>().unwrap() > 0, "{quota}");
+    assert!(find("unknown").await.contains("404 Not Found"));
+    assert_eq!(account.expect("OPTIONS .", 200).await.headers["dav"], "1, 2, 3");
 }

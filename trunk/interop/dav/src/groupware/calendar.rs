@@ -24,7 +24,7 @@ const FIELDS: [(&str, &str); 3] = [
     ("C:calendar-description", "description"),
 ];
 
-/// A calendar, or the address book, which has no settings.
+/// A calendar, the address book, or the [`super::settings::Settings`] of another collection.
 pub(super) struct Calendar {
     pub id: String,
     /// `None` for the default calendar, and for one that only its imported events name.
@@ -94,6 +94,10 @@ impl Calendar {
 
     /// Applies `updates`, and creates the document if needed. `None` if the id is invalid.
     pub fn update(&self, updates: &[Update]) -> Result<Option<Mutation>> {
+        Self::path(&self.id).map(|path| self.update_at(path, updates)).transpose()
+    }
+
+    pub fn update_at(&self, path: DocPath, updates: &[Update]) -> Result<Mutation> {
         let mut values = BTreeMap::new();
         if self.stored.is_none() && self.name.is_some() {
             values.insert(vec!["name".to_owned()], self.name.clone());
@@ -115,7 +119,7 @@ impl Calendar {
             ops.push((field_path(path)?, op));
         }
         let op = Op::Set { value: Arc::default(), merge: Merge::All, ops };
-        Ok(Self::path(&self.id).map(|path| Mutation::new(path, op)))
+        Ok(Mutation::new(path, op))
     }
 
     fn element(&self, name: &str) -> Option<&Element> {

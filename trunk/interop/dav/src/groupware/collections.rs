@@ -1,4 +1,4 @@
-//! MKCALENDAR, MKCOL, PROPPATCH and DELETE of a calendar.
+//! MKCALENDAR, MKCOL, PROPPATCH and DELETE of a collection.
 
 use super::calendar::{COMPONENT_SET, Calendar};
 use super::conditions;
@@ -7,9 +7,11 @@ use super::mapping::{mutations, placed};
 use super::multistatus::Multistatus;
 use super::request::Update;
 use super::resource::Document;
+use super::settings::Settings;
 use super::store::{Locked, Store};
 use super::target::{DEFAULT, Kind, Realm, Target};
 use super::xml::tag;
+use crate::Session;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use rhizome_doc::Mutation;
@@ -47,9 +49,9 @@ pub(super) fn create(
     Ok(StatusCode::CREATED.into_response())
 }
 
-/// Applies all updates or none. Only calendars have writable properties.
+/// Applies all updates or none.
 pub(super) fn patch(
-    realm: &Realm,
+    session: &Session,
     store: Option<&Store>,
     target: &Target,
     body: &[u8],
@@ -58,21 +60,23 @@ pub(super) fn patch(
     if updates.is_empty() {
         return Err(Failure::bad_request("no property to update"));
     }
-    let is_calendar = matches!(target, Target::Collection(Kind::Events, _));
+    let settings = Settings::of(session, target);
+    let is_stored = settings.is_some() || matches!(target, Target::Collection(Kind::Events, _));
+    let is_writable = is_stored && store.is_some_and(|store| store.is_writable);
     let [allowed, refused] = [true, false].map(|wanted| {
-        let group = updates.iter().filter(|it| (is_calendar && is_allowed(it)) == wanted);
+        let group = updates.iter().filter(|it| (is_writable && is_allowed(it)) == wanted);
         group.map(|it| tag(&it.property.name, "")).collect::<String>()
     });
-    let status = match (store, target) {
-        (Some(store), Target::Collection(_, id)) if refused.is_empty() => {
-            update(store, id, &updates)?;
-            StatusCode::OK
-        }
-        _ => StatusCode::FAILED_DEPENDENCY,
-    };
-    let mut response = Multistatus::default();
-    response
-        .properties(&target.href(realm), &[(status, allowed), (StatusCode::FORBIDDEN, refused)]);
+    match (settings, store, target) {
+        _ if !refused.is_empty() => {}
+        (Some(settings), ..) => settings.update(&updates)?,
+        (None, Some(store), Target::Collection(_, id)) => update(store, id, &updates)?,
+        _ => return Err(Failure::not_found()),
+    }
+    let status = if refused.is_empty() { StatusCode::OK } else { StatusCode::FAILED_DEPENDENCY };
+    let (mut response, href) =
+        (Multistatus::default(), target.href(&Realm::of(session.identity())));
+    response.properties(&href, &[(status, allowed), (StatusCode::FORBIDDEN, refused)]);
     Ok(response.finish())
 }
 
@@ -143,6 +147,7 @@ fn is_allowed(Update { property, .. }: &Update) -> bool {
     let protected = ["D:", "CR:", "C:supported-", "C:max-", "C:calendar-home-set", "CS:getctag"];
     match property.name.as_str() {
         "D:displayname" => property.text.len() <= NAME_BYTES_MAX,
+        "CR:addressbook-description" => true,
         name => !protected.iter().any(|prefix| name.starts_with(prefix)),
     }
 }

@@ -8,10 +8,12 @@ use rhizome_api::ApiError;
 pub(super) type Result<T> = std::result::Result<T, Failure>;
 
 #[derive(Debug)]
-pub(super) enum Failure {
+pub(crate) enum Failure {
     Plain(StatusCode, String),
     /// The content of a `DAV:error` element, sent with status 403.
     Condition(String),
+    /// The same with status 409, after which clients continue with their other resources.
+    Conflict(String),
     Api(ApiError),
 }
 
@@ -50,6 +52,7 @@ impl IntoResponse for Failure {
         match self {
             Self::Plain(status, message) => crate::response::plain(status, &message),
             Self::Condition(content) => document(StatusCode::FORBIDDEN, "D:error", content),
+            Self::Conflict(content) => document(StatusCode::CONFLICT, "D:error", content),
             // A client deletes its copy after a 404, so an error must never look like one.
             Self::Api(error) if crate::response::status_of(&error) == StatusCode::NOT_FOUND => {
                 crate::response::plain(StatusCode::SERVICE_UNAVAILABLE, &error.message)

@@ -2,12 +2,12 @@
 
 use super::failure::{Failure, Result};
 use super::request::Selection;
-use super::xml::{document, escape, tag};
+use super::xml::{Element, document, escape, rooted, tag};
 use axum::http::StatusCode;
 use axum::response::Response;
 
 /// A response is built in memory. This fits 5,000 contacts with photos in one multiget.
-const RESPONSE_BYTES_MAX: usize = 512 << 20;
+pub(super) const RESPONSE_BYTES_MAX: usize = 512 << 20;
 
 /// The names of properties, and their values as XML.
 pub(super) type Properties<'a> = Vec<(&'a str, String)>;
@@ -64,6 +64,12 @@ impl Multistatus {
 
     pub fn sync_token(&mut self, token: &str) {
         self.0 += &tag("D:sync-token", token);
+    }
+
+    /// The responses as a tree.
+    pub fn into_responses(self) -> Result<Vec<Element>> {
+        let too_many = |_| Failure::plain(StatusCode::INSUFFICIENT_STORAGE, "too many resources");
+        Ok(Element::parse(rooted("D:multistatus", self.0).as_bytes()).map_err(too_many)?.children)
     }
 
     pub fn finish(self) -> Response {

@@ -3,16 +3,21 @@
 use super::calendar::Calendar;
 use super::failure::{Failure, Result};
 use super::mapping::{Upload, mutations, placed};
-use super::resource::{Document, PLACEMENT, Resource};
+use super::resource::{Document, HREF, PLACEMENT, Resource};
 use super::store::{Locked, Store, Writer};
-use super::target::{Location, Target};
+use super::target::{Kind, Location, Target};
+use super::versions::Accepted;
 use super::xml::tag;
 use super::{conditions, digest, header};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use rhizome_doc::Mutation;
-use rhizome_import::Component;
+use rhizome_import::{Component, define_zones};
 use rhizome_schema::{DOCUMENT_BYTES_MAX, Fields, Value};
+use std::sync::Arc;
+
+/// eM Client adds this to the UID of a card that it edits.
+const UUID_SCHEME: &str = "urn:uuid:";
 
 pub(super) fn get(store: &Store, at: &Location, headers: &HeaderMap) -> Result<Response> {
     let entry = store.lock()?.catalog().get(at).ok_or_else(Failure::not_found)?;
@@ -20,7 +25,13 @@ pub(super) fn get(store: &Store, at: &Location, headers: &HeaderMap) -> Result<R
     if conditions::is_unmodified(headers, Some(&version.etag))? {
         return Ok((StatusCode::NOT_MODIFIED, etag(&version.etag)).into_response());
     }
-    Ok((etag(&version.etag), [("content-type", store.kind.media_type())], text).into_response())
+    Ok(content(store.kind, &version.etag, Accepted::of(headers, None).apply(store.kind, text)))
+}
+
+/// The response to a GET. Every vCard version has the ETag that listings show.
+pub(super) fn content(kind: Kind, version: &str, text: String) -> Response {
+    let headers = [("content-type", kind.media_type()), ("vary", "Accept, User-Agent")];
+    (etag(version), headers, text).into_response()
 }
 
 pub(super) fn put(
@@ -33,17 +44,24 @@ pub(super) fn put(
     let mut locked = store.lock_for_write()?;
     let calendar = destination(&locked, at, &upload.object)?;
     let old = checked(store, &locked, at, headers)?;
-    let conflict = match &old {
-        Some(old) => (old.uid != upload.uid).then(|| at.clone()),
-        None => locked.catalog().find(&at.collection, &upload.uid),
-    };
-    if let Some(holder) = conflict {
+    let is_renamed = old.as_ref().is_some_and(|old| old.uid != upload.uid);
+    if old.as_ref().is_some_and(|old| bare_uid(&old.uid) != bare_uid(&upload.uid)) {
+        return Err(uid_conflict(store, at));
+    }
+    let bare = bare_uid(&upload.uid);
+    let spellings = [upload.uid.clone(), bare.to_owned(), format!("{UUID_SCHEME}{bare}")];
+    let mut holders = spellings.iter().filter_map(|it| locked.catalog().find(&at.collection, it));
+    if let Some(holder) = holders.find(|it| it != at).filter(|_| old.is_none() || is_renamed) {
         return Err(uid_conflict(store, &holder));
     }
     let old = old.map(|it| it.documents).unwrap_or_default();
     let placement = old.first().map_or_else(|| calendar.placement(kind, &at.name), placement_of);
     let mut writer = Writer::new(store);
-    let new = upload.documents(&old, &placement, &mut writer)?;
+    let mut new = upload.documents(&old, &placement, &mut writer)?;
+    // Without this field, the resource's name would follow its UID.
+    for document in new.iter_mut().filter(|_| is_renamed) {
+        Arc::make_mut(&mut document.fields).insert(HREF.to_owned(), Value::Text(at.name.clone()));
+    }
     if new.iter().any(|it| Value::fields_size(&it.fields) > DOCUMENT_BYTES_MAX) {
         let message = "the properties exceed 1 MiB, not counting attachments and notes";
         return Err(Failure::plain(StatusCode::PAYLOAD_TOO_LARGE, message));
@@ -51,7 +69,10 @@ pub(super) fn put(
     writer.pin()?;
     locked.write(mutations(&old, &new)?)?;
     let status = if old.is_empty() { StatusCode::CREATED } else { StatusCode::NO_CONTENT };
-    Ok((status, etag(&digest(body))).into_response())
+    // Without an ETag, the client fetches the resource with its added zones (RFC 4791, 5.3.4).
+    let is_verbatim =
+        kind == Kind::Contacts || define_zones(&String::from_utf8_lossy(body)).is_none();
+    Ok((status, is_verbatim.then(|| etag(&digest(body))), ()).into_response())
 }
 
 pub(super) fn delete(store: &Store, at: &Location, headers: &HeaderMap) -> Result<Response> {
@@ -115,11 +136,18 @@ fn placement_of(document: &Document) -> Fields {
     PLACEMENT.into_iter().filter_map(field).collect()
 }
 
-fn uid_conflict(Store { kind, realm, .. }: &Store, holder: &Location) -> Failure {
-    let name = kind.pick("CR:no-uid-conflict", "C:no-uid-conflict");
-    Failure::Condition(tag(name, &tag("D:href", &holder.href(*kind, realm))))
+fn bare_uid(uid: &str) -> &str {
+    match uid.split_at_checked(UUID_SCHEME.len()) {
+        Some((scheme, rest)) if scheme.eq_ignore_ascii_case(UUID_SCHEME) => rest,
+        _ => uid,
+    }
 }
 
-fn etag(etag: &str) -> [(&'static str, String); 1] {
+fn uid_conflict(Store { kind, realm, .. }: &Store, holder: &Location) -> Failure {
+    let name = kind.pick("CR:no-uid-conflict", "C:no-uid-conflict");
+    Failure::Conflict(tag(name, &tag("D:href", &holder.href(*kind, realm))))
+}
+
+pub(super) fn etag(etag: &str) -> [(&'static str, String); 1] {
     [("etag", format!("\"{etag}\""))]
 }

@@ -5,16 +5,22 @@
 
 pub(super) mod agenda;
 pub(super) mod alarms;
+mod period;
 
 use super::xml::Element;
 use calcard::common::timezone::Tz;
 use calcard::icalendar::ICalendar;
+use period::Period;
 use rhizome_import::{Component, LocalTime, Property, TimeZones};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most occurrences from the start of a series to the end of a range.
+/// The most occurrences of a series in one range.
 const OCCURRENCES_MAX: usize = 10_000;
+
+/// The most starts that the rules of a component may yield. A rule with `COUNT` and `BY` parts is
+/// evaluated from its beginning.
+const STARTS_MAX: usize = 100_000;
 
 /// The largest expanded resource: each occurrence repeats all its properties.
 const EXPANDED_BYTES_MAX: usize = 2 * super::RESOURCE_BYTES_MAX;
@@ -40,7 +46,18 @@ pub(super) struct Schedule<'a> {
     zones: TimeZones,
     floating_zone: Option<String>,
     /// The starts that have an exception component.
-    overridden: OnceCell<BTreeSet<i64>>,
+    overridden: OnceCell<Exceptions>,
+    /// The start of the main component.
+    series_start: Option<LocalTime<'a>>,
+}
+
+/// Starts that a series omits.
+#[derive(Default)]
+struct Exceptions {
+    /// Days since 1970, on the clock of the series.
+    days: BTreeSet<i64>,
+    /// In UTC.
+    times: BTreeSet<i64>,
 }
 
 struct Occurrence<'a> {
@@ -83,7 +100,10 @@ impl<'a> Schedule<'a> {
         let mut zones = TimeZones::default();
         [object].into_iter().chain(zone).for_each(|calendar| zones.add(calendar));
         let floating_zone = zone.and_then(|it| Some(it.children.first()?.first("TZID")?.text()));
-        Self { object, zones, floating_zone, overridden: OnceCell::new() }
+        let is_main =
+            |it: &&Component| it.name != "VTIMEZONE" && it.first("RECURRENCE-ID").is_none();
+        let series_start = object.children.iter().filter(is_main).find_map(anchor);
+        Self { object, zones, floating_zone, overridden: OnceCell::new(), series_start }
     }
 
     pub fn utc(&self, time: LocalTime<'_>) -> i64 {
@@ -138,7 +158,11 @@ impl<'a> Schedule<'a> {
         for property in &component.properties {
             match (property.name(), property.times().next()) {
                 ("RRULE" | "RDATE" | "EXRULE" | "EXDATE", _) => {}
-                (name @ ("DTSTART" | "DTEND" | "DUE" | "RECURRENCE-ID"), Some(time)) => {
+                ("RECURRENCE-ID", Some(time)) => {
+                    let time = self.series_start.map_or(time, |first| in_series(time, first));
+                    properties.push(Property::at("RECURRENCE-ID", fixed(time)));
+                }
+                (name @ ("DTSTART" | "DTEND" | "DUE"), Some(time)) => {
                     let mut time = fixed(time);
                     time.seconds += shift;
                     properties.push(Property::at(name, time));
@@ -179,42 +203,63 @@ impl<'a> Schedule<'a> {
             None => of.first("DURATION").and_then(Property::duration_s),
         };
         let length = length.unwrap_or(if first.is_date { DAY_S } else { 0 }).max(0);
-        let (mut starts, mut skipped, mut days) = (vec![first], BTreeSet::new(), BTreeSet::new());
-        if is_series(of) {
-            for rule in of.all("RRULE") {
-                starts.extend(self.rule_starts(&rule.text(), first, range.end)?);
-                if starts.len() > OCCURRENCES_MAX + 1 {
-                    return None;
-                }
-            }
-            starts.extend(of.all("RDATE").flat_map(Property::times));
-            for time in of.all("EXDATE").flat_map(Property::times) {
-                days.extend(time.is_date.then_some(time.seconds.div_euclid(DAY_S)));
-                skipped.insert(self.utc(LocalTime { zone: time.zone.or(first.zone), ..time }));
-            }
-        }
-        if of.first("RECURRENCE-ID").is_none() {
-            skipped.extend(self.overridden.get_or_init(|| {
-                let ids = self.object.children.iter().filter_map(|it| time_of(it, "RECURRENCE-ID"));
-                ids.map(|time| self.utc(time)).collect()
-            }));
-        }
         // No zone is a day away from UTC, so most starts need no conversion.
         let near = Range { start: range.start - length - DAY_S, end: range.end + DAY_S };
+        let (mut starts, mut deleted) = (vec![first], Exceptions::default());
+        if is_series(of) {
+            for rule in of.all("RRULE") {
+                let limit = STARTS_MAX.saturating_sub(starts.len());
+                starts.extend(self.rule_starts(
+                    &rule.text(),
+                    first,
+                    near.start,
+                    range.end,
+                    limit,
+                )?);
+            }
+            starts.extend(of.all("RDATE").flat_map(Property::times));
+            deleted = self.exceptions(first, of.all("EXDATE").flat_map(Property::times));
+        }
+        let overridden = of.first("RECURRENCE-ID").is_none().then(|| {
+            let ids = self.object.children.iter().filter_map(|it| time_of(it, "RECURRENCE-ID"));
+            self.overridden.get_or_init(|| self.exceptions(first, ids))
+        });
+        let skipped = || overridden.into_iter().chain([&deleted]);
         starts.retain(|it| near.contains(it.seconds));
-        starts.retain(|it| !days.contains(&it.seconds.div_euclid(DAY_S)));
+        starts.retain(|it| skipped().all(|all| !all.days.contains(&it.seconds.div_euclid(DAY_S))));
         let mut starts = BTreeMap::from_iter(starts.into_iter().map(|it| (self.utc(it), it)));
-        starts.retain(|at, _| !skipped.contains(at) && range.overlaps(of, *at, at + length));
+        starts.retain(|at, _| skipped().all(|all| !all.times.contains(at)));
+        starts.retain(|at, _| range.overlaps(of, *at, at + length));
         let occurrence = |(start, local)| Occurrence { local, start, end: start + length };
         (starts.len() <= OCCURRENCES_MAX).then(|| starts.into_iter().map(occurrence).collect())
     }
 
-    /// The starts of a rule, up to `end` or a little later.
+    fn exceptions<'c>(
+        &self,
+        first: LocalTime<'c>,
+        stated: impl Iterator<Item = LocalTime<'c>>,
+    ) -> Exceptions {
+        let mut exceptions = Exceptions::default();
+        for time in stated {
+            let own = in_series(time, first);
+            if own.is_date || time.is_date {
+                exceptions.days.insert(own.seconds.div_euclid(DAY_S));
+            } else {
+                exceptions.times.insert(self.utc(own));
+            }
+        }
+        exceptions
+    }
+
+    /// The starts of a rule from the local time `begin` or earlier, up to `end` in UTC. `None` if
+    /// that takes `limit` starts.
     fn rule_starts<'c>(
         &self,
         rule: &str,
         first: LocalTime<'c>,
+        begin: i64,
         end: i64,
+        limit: usize,
     ) -> Option<Vec<LocalTime<'c>>> {
         let rule = rule.trim().to_uppercase();
         let mut parts = BTreeMap::from_iter(rule.split(';').filter_map(|it| it.split_once('=')));
@@ -222,27 +267,45 @@ impl<'a> Schedule<'a> {
             let seconds = it.seconds + if it.is_date { DAY_S - 1 } else { 0 };
             self.utc(LocalTime { seconds, zone: it.zone.or(first.zone), is_date: false })
         });
-        let count = parts.remove("COUNT").and_then(|it| it.parse::<usize>().ok());
+        let mut count = parts.remove("COUNT").and_then(|it| it.parse::<usize>().ok());
+        let period = Period::of(&parts)?;
+        let counted_end = count.and_then(|count| period.last_start(&parts, first.seconds, count));
+        count = count.filter(|_| counted_end.is_none());
         let last = until.unwrap_or(FAR_S).min(end).min(FAR_S);
-        if last + DAY_S < first.seconds {
+        let local_end = counted_end.unwrap_or(i64::MAX).min(last + DAY_S);
+        if local_end < first.seconds.max(begin) {
             return Some(Vec::new());
         }
-        if last == FAR_S && count.is_none() || is_too_dense(&parts) {
+        if local_end >= FAR_S && count.is_none() || is_too_dense(&parts) {
             return None;
         }
-        let [from, to] = [first.seconds, last + DAY_S].map(|seconds| {
+        let from = if count.is_some() { first.seconds } else { period.skip(first.seconds, begin) };
+        let [from, to] = [from, local_end].map(|seconds| {
             Property::at("DTSTART", LocalTime { seconds, zone: None, is_date: false }).text()
         });
         let rule = Vec::from_iter(parts.iter().map(|(name, value)| format!("{name}={value};")));
         let event = format!("DTSTART:{from}\r\nRRULE:{}UNTIL={to}", rule.concat());
         let text = format!("BEGIN:VCALENDAR\nBEGIN:VEVENT\n{event}\nEND:VEVENT\nEND:VCALENDAR\n");
-        let limit = count.unwrap_or(usize::MAX).min(OCCURRENCES_MAX + 1);
-        let expanded = ICalendar::parse(text).ok()?.expand_dates(Tz::Floating, limit);
+        let wanted = count.unwrap_or(usize::MAX).min(limit);
+        let expanded = ICalendar::parse(text).ok()?.expand_dates(Tz::Floating, wanted);
         let all = expanded.events.iter().map(|it| it.start.timestamp());
         let all = all.map(|seconds| LocalTime { seconds, ..first });
         let starts = all.filter(|it| it.seconds < last - DAY_S || self.utc(*it) <= last);
-        expanded.errors.is_empty().then(|| starts.collect())
+        (expanded.errors.is_empty() && expanded.events.len() < limit).then(|| starts.collect())
     }
+}
+
+/// An exception's time in the notation of its series, which starts at `first`.
+///
+/// Exchange states the exceptions of an all-day series as midnight in the organizer's zone. In UTC,
+/// that is the nearest midnight.
+fn in_series<'a>(time: LocalTime<'a>, first: LocalTime<'a>) -> LocalTime<'a> {
+    let rounding = if time.zone == Some("UTC") { DAY_S / 2 - 1 } else { 0 };
+    let day = (time.seconds + rounding).div_euclid(DAY_S) * DAY_S;
+    if first.is_date || time.is_date {
+        return LocalTime { seconds: day + first.seconds.rem_euclid(DAY_S), ..first };
+    }
+    LocalTime { zone: time.zone.or(first.zone), ..time }
 }
 
 /// Whether evaluating a rule could take long, or much memory, before it reaches any limit.

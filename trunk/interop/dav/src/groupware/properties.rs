@@ -6,11 +6,12 @@ use super::filter::COLLATIONS;
 use super::multistatus::{Multistatus, Properties};
 use super::request::Selection;
 use super::resource::Version;
+use super::settings::Settings;
 use super::store::{Locked, Store};
 use super::target::{DEFAULT, Kind, Realm, Target};
 use super::xml::{escape, tag};
 use super::{RESOURCE_BYTES_MAX, header};
-use crate::Session;
+use crate::{Session, webdav};
 use axum::http::HeaderMap;
 use axum::response::Response;
 use rhizome_handlers::space::Membership;
@@ -34,14 +35,25 @@ pub(super) fn find(
     let selection = Selection::of_propfind(body)?;
     let has_members = match (header(headers, "depth"), target) {
         (Some("0"), _) => false,
-        (Some("infinity"), Target::Root | Target::Home(_)) => {
+        (Some("infinity"), Target::Top | Target::Root | Target::Home(_)) => {
             return Err(Failure::condition("D:propfind-finite-depth"));
         }
         (None | Some("1" | "infinity"), _) => true,
         _ => return Err(Failure::bad_request("invalid Depth header")),
     };
+    Ok(list(session, store, target, has_members, &selection)?.finish())
+}
+
+/// The selected properties of `target`, and of its members.
+pub(super) fn list(
+    session: &Session,
+    store: Option<&Store>,
+    target: &Target,
+    has_members: bool,
+    selection: &Selection,
+) -> Result<Multistatus> {
     let realm = &Realm::of(session.identity());
-    let mut listing = Listing::new(session, store, &selection);
+    let mut listing = Listing::new(session, store, selection);
     match (store.map(Store::lock).transpose()?, target) {
         (Some(locked), Target::Object(kind, at)) => {
             let entry = locked.catalog().get(at).ok_or_else(Failure::not_found)?;
@@ -65,10 +77,16 @@ pub(super) fn find(
             for target in [Target::Root, Target::Principal].into_iter().chain(homes) {
                 listing.container(session, &target)?;
             }
+            if !webdav::folders(session)?.is_empty() {
+                listing.directory(&format!("{}/", webdav::PREFIX), "", "Files", None)?;
+            }
+        }
+        (_, Target::Top) if has_members => {
+            [Target::Top, Target::Root].iter().try_for_each(|it| listing.container(session, it))?;
         }
         _ => listing.container(session, target)?,
     }
-    Ok(listing.response.finish())
+    Ok(listing.response)
 }
 
 impl<'a> Listing<'a> {
@@ -86,7 +104,7 @@ impl<'a> Listing<'a> {
             ("D:owner", link(Target::Principal)),
             ("D:principal-collection-set", link(Target::Root)),
             ("D:current-user-privilege-set", privileges.collect()),
-            ("D:supported-report-set", String::new()),
+            ("D:supported-report-set", supported_reports(&[])),
         ];
         common.extend(granted(session).map(|kind| {
             (kind.pick("CR:addressbook-home-set", "C:calendar-home-set"), link(Target::Home(kind)))
@@ -117,9 +135,37 @@ impl<'a> Listing<'a> {
             Target::Home(kind) => ("", kind.pick("Address books", "Calendars")),
             _ => ("", "Rhizome"),
         };
-        let properties =
-            [("D:resourcetype", format!("<D:collection/>{kind}")), ("D:displayname", escape(name))];
-        self.response.select(&target.href(&self.realm), self.selection, &properties, &self.common)
+        let stored = Settings::of(session, target).map(|it| it.read()).transpose()?;
+        self.directory(&target.href(&self.realm), kind, name, stored.as_ref())
+    }
+
+    fn directory(
+        &mut self,
+        href: &str,
+        kind: &str,
+        name: &str,
+        stored: Option<&Calendar>,
+    ) -> Result<()> {
+        let name = stored.and_then(|it| it.name.as_deref()).unwrap_or(name);
+        let properties = vec![
+            ("D:resourcetype", format!("<D:collection/>{kind}")),
+            ("D:displayname", escape(name)),
+        ];
+        self.add_with_stored(href, properties, stored)
+    }
+
+    fn add_with_stored<'p>(
+        &mut self,
+        href: &str,
+        mut properties: Properties<'p>,
+        stored: Option<&'p Calendar>,
+    ) -> Result<()> {
+        for stored in stored.into_iter().flat_map(Calendar::properties) {
+            if properties.iter().chain(&self.common).all(|live| live.0 != stored.0) {
+                properties.push(stored);
+            }
+        }
+        self.response.select(href, self.selection, &properties, &self.common)
     }
 
     fn collection(
@@ -129,29 +175,32 @@ impl<'a> Listing<'a> {
         locked: &Locked<'_>,
         calendar: &Calendar,
     ) -> Result<()> {
-        let id = calendar.id.as_str();
+        let (id, target) = (calendar.id.as_str(), Target::Collection(kind, calendar.id.clone()));
+        let settings = Settings::of(session, &target).map(|it| it.read()).transpose()?;
+        let calendar = settings.as_ref().unwrap_or(calendar);
         let unnamed = if id == DEFAULT { default_name(session, kind)? } else { id.to_owned() };
         let (token, base) = (locked.log().token(id), kind.pick("CR:addressbook", "C:calendar"));
         let reports =
             [format!("{base}-multiget"), format!("{base}-query"), "D:sync-collection".to_owned()];
-        let reports = reports.map(|it| tag("D:supported-report", &tag("D:report", &tag(&it, ""))));
         let mut properties = vec![
             ("D:resourcetype", format!("<D:collection/><{base}/>")),
             ("D:displayname", escape(calendar.name.as_deref().unwrap_or(&unnamed))),
-            ("D:supported-report-set", reports.concat()),
+            ("D:supported-report-set", supported_reports(&reports)),
             ("D:getetag", format!("\"{token}\"")),
             ("CS:getctag", token.clone()),
             ("D:sync-token", token),
         ];
         properties.extend(capabilities(kind, calendar));
-        for stored in calendar.properties() {
-            if properties.iter().chain(&self.common).all(|live| live.0 != stored.0) {
-                properties.push(stored);
-            }
-        }
-        let href = Target::Collection(kind, id.to_owned()).href(&self.realm);
-        self.response.select(&href, self.selection, &properties, &self.common)
+        self.add_with_stored(&target.href(&self.realm), properties, Some(calendar))
     }
+}
+
+/// The value of `supported-report-set`: `own`, and those of every URL.
+fn supported_reports(own: &[String]) -> String {
+    let common =
+        ["D:expand-property", "D:principal-property-search", "D:principal-search-property-set"];
+    let names = own.iter().map(String::as_str).chain(common);
+    names.map(|it| tag("D:supported-report", &tag("D:report", &tag(it, "")))).collect()
 }
 
 pub(super) fn content_property(kind: Kind) -> &'static str {
@@ -169,8 +218,8 @@ fn default_name(session: &Session, kind: Kind) -> Result<String> {
 fn capabilities(kind: Kind, calendar: &Calendar) -> Properties<'static> {
     let collations = |name| COLLATIONS.map(|it| tag(name, it)).concat();
     if kind == Kind::Contacts {
-        // Version 4.0 is accepted but not advertised: cards are never converted, and all clients
-        // can read 3.0.
+        // Version 4.0 is accepted but not advertised: clients would then upload it, and a client
+        // that states no version gets cards as they are stored.
         let format = r#"<CR:address-data-type content-type="text/vcard" version="3.0"/>"#;
         return vec![
             ("CR:supported-address-data", format.to_owned()),

@@ -9,8 +9,11 @@ use super::request::{Report, Scope};
 use super::resource::Version;
 use super::store::Store;
 use super::target::Target;
+use super::versions::Accepted;
+use super::xml::Element;
+use super::{expansion, header, principals};
 use crate::Session;
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use rhizome_import::Component;
 use std::collections::BTreeSet;
@@ -20,6 +23,7 @@ struct Reporter<'a> {
     target: &'a Target,
     collection: &'a str,
     report: &'a Report,
+    accepted: Accepted,
     listing: Listing<'a>,
 }
 
@@ -27,9 +31,19 @@ pub(super) fn run(
     session: &Session,
     store: Option<&Store>,
     target: &Target,
+    headers: &HeaderMap,
     body: &[u8],
 ) -> Result<Response> {
-    let mut report = Report::parse(body)?;
+    let root = Element::parse(body)?;
+    let mut report = match root.name.as_str() {
+        "D:expand-property" => {
+            let has_members = header(headers, "depth").is_some_and(|depth| depth != "0");
+            return expansion::run(session, store, target, has_members, &root);
+        }
+        "D:principal-search-property-set" => return Ok(principals::searchable_properties()),
+        "D:principal-property-search" => return principals::search(session, &root),
+        _ => Report::of(&root)?,
+    };
     let store = store.filter(|store| report.kind.is_none_or(|kind| kind == store.kind));
     let (store, collection) = match (store, target) {
         (Some(store), Target::Collection(_, id)) => (store, id),
@@ -39,7 +53,8 @@ pub(super) fn run(
     let calendar = store.lock()?.calendar(collection)?.ok_or_else(Failure::not_found)?;
     report.zone = report.zone.or_else(|| calendar.zone());
     let listing = Listing::new(session, Some(store), &report.selection);
-    let mut reporter = Reporter { store, target, collection, report: &report, listing };
+    let accepted = Accepted::of(headers, report.selection.vcard_version.as_deref());
+    let mut reporter = Reporter { store, target, collection, report: &report, accepted, listing };
     match &report.scope {
         Scope::Hrefs(hrefs) => reporter.multiget(hrefs)?,
         Scope::Matching(filter) => reporter.query(filter)?,
@@ -139,14 +154,13 @@ impl Reporter<'_> {
     }
 
     fn content(&self, entry: &Entry) -> Result<Option<(String, Version)>> {
-        let Some((mut text, version)) = self.store.content(entry)? else { return Ok(None) };
-        if let Some(range) = self.report.selection.expand
-            && let Some(object) = Component::parse(&text)
-        {
-            let expanded = Schedule::new(&object, self.report.zone.as_ref()).expand(range);
-            let cause = format!("{} has too many occurrences, or an unsupported rule", entry.uid);
-            text = expanded.ok_or_else(|| Failure::explained("C:max-instances", &cause))?;
-        }
-        Ok(Some((text, version)))
+        let Some((text, version)) = self.store.content(entry)? else { return Ok(None) };
+        // A series that cannot be expanded is sent with its rule, and does not fail the others.
+        let expanded = self.report.selection.expand.and_then(|range| {
+            Schedule::new(&Component::parse(&text)?, self.report.zone.as_ref()).expand(range)
+        });
+        let text = self.accepted.apply(self.store.kind, expanded.unwrap_or(text));
+        let bytes = Some(text.len() as u64);
+        Ok(Some((text, Version { bytes, ..version })))
     }
 }

@@ -5,7 +5,7 @@ use super::filter::Filter;
 use super::occurrences::Range;
 use super::target::Kind;
 use super::xml::{Element, split_name};
-use rhizome_import::Component;
+use rhizome_import::{Component, VcardVersion, convert_vcard, define_zones};
 use std::collections::BTreeSet;
 
 /// A response repeats the requested names for every resource.
@@ -20,6 +20,8 @@ pub(super) struct Selection {
     pub omits_values: bool,
     /// The range in which to return single occurrences instead of rules.
     pub expand: Option<Range>,
+    /// The attribute `version` of `address-data`.
+    pub vcard_version: Option<String>,
 }
 
 #[derive(Debug)]
@@ -53,7 +55,12 @@ impl Selection {
         Self::of(&root(body, "D:propfind")?)
     }
 
-    fn of(request: &Element) -> Result<Self> {
+    pub fn named(names: BTreeSet<String>) -> Result<Self> {
+        check_count(names.len())?;
+        Ok(Self { names, ..Self::default() })
+    }
+
+    pub fn of(request: &Element) -> Result<Self> {
         let listed = request.child("D:prop").or(request.child("D:include"));
         let properties = listed.map_or(&[][..], |it| &it.children);
         check_count(properties.len())?;
@@ -64,13 +71,15 @@ impl Selection {
             is_all: request.child("D:prop").is_none(),
             omits_values: request.child("D:propname").is_some(),
             expand: expand.map(range).transpose()?,
+            vcard_version: listed
+                .and_then(|it| it.child("CR:address-data")?.attribute("version"))
+                .map(str::to_owned),
         })
     }
 }
 
 impl Report {
-    pub fn parse(body: &[u8]) -> Result<Self> {
-        let root = Element::parse(body)?;
+    pub fn of(root: &Element) -> Result<Self> {
         let text = |element: &Element| element.text.trim().to_owned();
         let hrefs = || Scope::Hrefs(root.all("D:href").map(text).collect());
         let matching = |name| Filter::parse(root.child(name)).map(Scope::Matching);
@@ -93,7 +102,7 @@ impl Report {
         let zone = root.child("C:timezone").map(|it| {
             Component::parse(&text(it)).ok_or_else(|| Failure::condition("C:valid-calendar-data"))
         });
-        Ok(Self { selection: Selection::of(&root)?, kind, scope, limit, zone: zone.transpose()? })
+        Ok(Self { selection: Selection::of(root)?, kind, scope, limit, zone: zone.transpose()? })
     }
 }
 
@@ -123,8 +132,12 @@ impl Update {
 #[must_use]
 pub fn fuzz_request(body: &[u8], object: &str) -> u32 {
     let Ok(root) = Element::parse(body) else { return 0 };
-    assert_eq!(Element::parse(root.to_xml().as_bytes()).ok(), Some(root));
-    if let Ok(Report { scope, selection, zone, .. }) = Report::parse(body) {
+    assert_eq!(Element::parse(root.to_xml().as_bytes()).ok().as_ref(), Some(&root));
+    for version in [VcardVersion::V3, VcardVersion::V4] {
+        drop(convert_vcard(object, version));
+    }
+    drop(define_zones(object));
+    if let Ok(Report { scope, selection, zone, .. }) = Report::of(&root) {
         let Some(object) = Component::parse(object) else { return 2 };
         let schedule = super::occurrences::Schedule::new(&object, zone.as_ref());
         drop(selection.expand.and_then(|range| schedule.expand(range)));

@@ -94,7 +94,12 @@ impl Store {
     /// write an incomplete card back.
     pub fn content(&self, entry: &Entry) -> Result<Option<(String, Version)>> {
         let Some((resource, version)) = self.resource(entry)? else { return Ok(None) };
-        Ok(resource.content(&|blob| attachments::load(self, blob))?.map(|text| (text, version)))
+        let text = resource.content(&|blob| attachments::load(self, blob))?;
+        let complete = |text: String| match self.kind {
+            Kind::Contacts => text,
+            Kind::Events => rhizome_import::define_zones(&text).unwrap_or(text),
+        };
+        Ok(text.map(|text| (complete(text), version)))
     }
 
     fn locked<'a>(&'a self, edits: Option<Box<dyn EditGuard + 'a>>) -> Result<Locked<'a>> {

@@ -23,6 +23,8 @@ pub(super) struct Location {
 
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) enum Target {
+    /// `/`, on the HTTPS listener.
+    Top,
     Root,
     Principal,
     Home(Kind),
@@ -84,6 +86,7 @@ impl Target {
             path.split('/').filter(|it| !it.is_empty()).map(decode).collect::<Option<_>>()?;
         let segments = Vec::from_iter(segments.iter().map(|it| &**it));
         let (kind, rest) = match segments.as_slice() {
+            [] if path == "/" => return Some(Self::Top),
             ["dav"] => return Some(Self::Root),
             ["dav", "principal"] => return Some(Self::Principal),
             ["dav", home, rest @ ..] => match home.strip_suffix(realm.0.as_str())? {
@@ -103,7 +106,7 @@ impl Target {
 
     pub fn kind(&self) -> Option<Kind> {
         match self {
-            Self::Root | Self::Principal => None,
+            Self::Top | Self::Root | Self::Principal => None,
             Self::Home(kind) | Self::Collection(kind, _) | Self::Object(kind, _) => Some(*kind),
         }
     }
@@ -111,6 +114,7 @@ impl Target {
     /// Its path, which needs no escaping in XML.
     pub fn href(&self, realm: &Realm) -> String {
         match self {
+            Self::Top => "/".to_owned(),
             Self::Root => "/dav/".to_owned(),
             Self::Principal => "/dav/principal/".to_owned(),
             Self::Home(kind) => format!("/dav/{}{}/", kind.pick("contacts", "calendars"), realm.0),

@@ -261,3 +261,87 @@ fn no_single_edit_of_a_fuzz_seed_causes_a_panic() {
         }
     }
 }
+
+/// The starts and recurrence ids of an expansion.
+fn expanded(lines: &str, start: &str, end: &str) -> Vec<String> {
+    let series = Component::parse(&object("VEVENT", lines)).unwrap();
+    let range = Range::of(&Element::parse(range(start, end).as_bytes()).unwrap()).unwrap();
+    let expanded = Component::parse(&Schedule::new(&series, None).expand(range).unwrap()).unwrap();
+    let times =
+        |it: &Component| ["DTSTART", "RECURRENCE-ID"].map(|name| it.first(name).unwrap().text());
+    expanded.children.iter().map(|it| times(it).join(" for ")).collect()
+}
+
+#[test]
+fn an_all_day_series_matches_exceptions_by_their_local_date() {
+    let series = "DTSTART;VALUE=DATE:20270107 RRULE:FREQ=WEEKLY;COUNT=2";
+    for notation in [
+        ";TZID=Europe/Berlin:20270114T000000",
+        ";TZID=America/New_York:20270114T000000",
+        ":20270113T230000Z",
+        ":20270114T050000Z",
+        ":20270114T000000",
+        ";VALUE=DATE:20270114T000000Z",
+    ] {
+        let moved = format!(
+            "{series} END:VEVENT BEGIN:VEVENT RECURRENCE-ID{notation} DTSTART;VALUE=DATE:20270115"
+        );
+        let expected = ["20270107 for 20270107", "20270115 for 20270114"];
+        assert_eq!(expanded(&moved, "0101T00", "0201T00"), expected, "{notation}");
+        let deleted = format!("{series} EXDATE{notation}");
+        assert_eq!(expanded(&deleted, "0101T00", "0201T00"), expected[..1], "{notation}");
+    }
+    for notation in [";VALUE=DATE:20270107", ":20270107T090000"] {
+        let timed = format!(
+            "DTSTART;TZID=Europe/Berlin:20270107T090000 RRULE:FREQ=WEEKLY END:VEVENT BEGIN:VEVENT \
+             RECURRENCE-ID{notation} DTSTART:20270108T080000Z"
+        );
+        let expected = ["20270108T080000Z for 20270107T080000Z"];
+        assert_eq!(expanded(&timed, "0101T00", "0110T00"), expected);
+    }
+}
+
+#[test]
+fn only_occurrences_in_the_range_count_towards_the_limit() {
+    for (start, rule, expected) in [
+        ("19950101", "DAILY", "0330T09 0331T09"),
+        ("19950101", "DAILY;COUNT=11777", "0330T09"),
+        ("19950101", "DAILY;INTERVAL=2", "0330T09"),
+        ("19950101", "DAILY;BYDAY=MO,TU,WE,TH,FR,SA,SU;COUNT=11777", "0330T09"),
+        ("19950101", "HOURLY;INTERVAL=12", "0330T09 0330T21 0331T09 0331T21"),
+        ("19950103", "WEEKLY;INTERVAL=2;BYDAY=TU,WE", "0330T09 0331T09"),
+        ("19950110", "WEEKLY;INTERVAL=2;BYDAY=TU,WE", ""),
+        ("16010131", "MONTHLY", "0331T09"),
+        ("16010131", "MONTHLY;BYDAY=MO,TU,WE,TH,FR;BYSETPOS=-1", "0331T09"),
+        ("16010101", "YEARLY;BYDAY=MO,TU,WE,TH,FR", "0330T09 0331T09"),
+    ] {
+        let lines = format!("DTSTART:{start}T090000Z RRULE:FREQ={rule}");
+        let found = expanded(&lines, "0330T00", "0401T00");
+        assert_eq!(Vec::from_iter(found.iter().map(|it| &it[4..11])).join(" "), expected, "{rule}");
+    }
+}
+
+#[test]
+fn a_query_uses_the_calendars_own_meaning_of_an_abbreviation() {
+    let lines = "DTSTART;TZID=GMT:20270701T090000 END:VEVENT BEGIN:VTIMEZONE TZID:GMT \
+        BEGIN:DAYLIGHT DTSTART:19700101T000000 TZOFFSETFROM:+0100 TZOFFSETTO:+0100 END:DAYLIGHT \
+        END:VTIMEZONE BEGIN:VEVENT";
+    assert!(matches("VEVENT", lines, &range("0701T08", "0701T09")));
+    assert!(!matches("VEVENT", lines, &range("0701T09", "0701T10")));
+}
+
+#[test]
+fn xml_is_read_in_its_own_encoding() {
+    let expected = Element::parse("<a>é</a>".as_bytes()).unwrap();
+    let text = "<?xml version='1.0' encoding='UTF-16'?><a>é</a>";
+    let mut bodies = vec![b"<?xml version='1.0' encoding='ISO-8859-1'?><a>\xe9</a>".to_vec()];
+    for text in [text.to_owned(), format!("\u{feff}{text}")] {
+        bodies.push(text.encode_utf16().flat_map(u16::to_le_bytes).collect());
+        bodies.push(text.encode_utf16().flat_map(u16::to_be_bytes).collect());
+        bodies.push(text.into_bytes());
+    }
+    for body in bodies {
+        assert_eq!(Element::parse(&body).unwrap(), expected, "{body:?}");
+    }
+    assert!(Element::parse(b"\xff\xfe<\0a").is_err());
+}

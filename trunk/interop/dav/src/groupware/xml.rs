@@ -3,10 +3,12 @@
 use super::failure::{Failure, Result};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 use quick_xml::escape::{resolve_xml_entity, unescape};
 use quick_xml::events::{BytesStart, Event};
 use quick_xml::name::ResolveResult;
 use quick_xml::{NsReader, XmlVersion};
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
@@ -27,7 +29,7 @@ const PREFIXES: [(&str, &str); 5] = [
 ];
 
 #[derive(Clone, Debug, Default, Eq, PartialEq)]
-pub(super) struct Element {
+pub(crate) struct Element {
     /// `D:prop` in a namespace of [`PREFIXES`], and otherwise `{namespace}name`.
     pub name: String,
     /// The attributes without a prefix.
@@ -37,9 +39,15 @@ pub(super) struct Element {
 }
 
 impl Element {
+    /// An empty element.
+    pub fn named(name: &str) -> Self {
+        Self { name: name.to_owned(), ..Self::default() }
+    }
+
     /// Parses a document. A DTD is refused, so entities are never defined or fetched.
     pub fn parse(bytes: &[u8]) -> Result<Self> {
-        let mut reader = NsReader::from_str(std::str::from_utf8(bytes).map_err(invalid)?);
+        let text = decode(bytes).ok_or_else(|| invalid("the text is not in its encoding"))?;
+        let mut reader = NsReader::from_str(&text);
         reader.config_mut().expand_empty_elements = true;
         let (mut current, mut parents, mut count) = (Self::default(), Vec::new(), 0);
         loop {
@@ -84,16 +92,7 @@ impl Element {
             ResolveResult::Unbound => "".into(),
             ResolveResult::Unknown(_) => return Err(invalid("undeclared namespace prefix")),
         };
-        let reserved = ["http://www.w3.org/XML/1998/namespace", "http://www.w3.org/2000/xmlns/"];
-        if namespace.len() > NAME_BYTES_MAX || reserved.contains(&&*namespace) {
-            return Err(invalid("unsupported namespace"));
-        }
-        check_characters(&namespace)?;
-        let local = checked_name(start.local_name().into_inner())?;
-        let name = match PREFIXES.iter().find(|(_, known)| *known == namespace) {
-            Some((prefix, _)) => format!("{prefix}:{local}"),
-            None => format!("{{{namespace}}}{local}"),
-        };
+        let name = qualified_name(&namespace, start.local_name().into_inner())?;
         let mut attributes = BTreeMap::new();
         for attribute in start.attributes().take(2 * ATTRIBUTES_MAX) {
             let attribute = attribute.map_err(invalid)?;
@@ -142,9 +141,44 @@ impl Element {
     }
 }
 
-/// Whether `bytes` are well-formed XML within the limits of [`Element::parse`].
+/// A document's text, by its byte order mark, its first character or its declaration (XML 1.0,
+/// appendix F). The declaration is removed, because it may name another encoding than UTF-8.
+pub(crate) fn decode(bytes: &[u8]) -> Option<Cow<'_, str>> {
+    let declared = || {
+        let head = bytes.strip_prefix(b"<?xml")?.split(|byte| *byte == b'>').next()?;
+        let (_, rest) = str::from_utf8(head).ok()?.split_once("encoding")?;
+        // A declaration that can be read as ASCII is not in UTF-16, whatever it says.
+        Some(Encoding::for_label(rest.split(['"', '\'']).nth(1)?.as_bytes())?.output_encoding())
+    };
+    let (encoding, start) = Encoding::for_bom(bytes).unwrap_or_else(|| match bytes {
+        [0, _, ..] => (UTF_16BE, 0),
+        [_, 0, ..] => (UTF_16LE, 0),
+        _ => (declared().unwrap_or(UTF_8), 0),
+    });
+    let text = encoding.decode_without_bom_handling_and_without_replacement(&bytes[start..])?;
+    Some(match text.strip_prefix("<?xml").and_then(|it| it.split_once("?>")) {
+        Some((_, rest)) => Cow::Owned(rest.to_owned()),
+        None => text,
+    })
+}
+
+/// Whether `bytes` are well-formed XML within the limits of [`Element::parse`], and not UTF-16.
 pub(crate) fn is_valid(bytes: &[u8]) -> bool {
-    Element::parse(bytes).is_ok()
+    !bytes.contains(&0) && Element::parse(bytes).is_ok()
+}
+
+/// The [`Element::name`] for a namespace and a local part.
+pub(super) fn qualified_name(namespace: &str, local: &str) -> Result<String> {
+    let reserved = ["http://www.w3.org/XML/1998/namespace", "http://www.w3.org/2000/xmlns/"];
+    if namespace.len() > NAME_BYTES_MAX || reserved.contains(&namespace) {
+        return Err(invalid("unsupported namespace"));
+    }
+    check_characters(namespace)?;
+    let local = checked_name(local)?;
+    Ok(match PREFIXES.iter().find(|(_, known)| *known == namespace) {
+        Some((prefix, _)) => format!("{prefix}:{local}"),
+        None => format!("{{{namespace}}}{local}"),
+    })
 }
 
 /// The namespace and the local part of an [`Element::name`].
@@ -167,17 +201,22 @@ pub(super) fn tag(name: &str, content: &str) -> String {
     }
 }
 
-pub(super) fn document(status: StatusCode, root: &str, mut content: String) -> Response {
+pub(super) fn document(status: StatusCode, root: &str, content: String) -> Response {
+    let media_type = [("content-type", "application/xml; charset=utf-8")];
+    (status, media_type, rooted(root, content)).into_response()
+}
+
+/// The text of a document.
+pub(super) fn rooted(root: &str, mut content: String) -> String {
     let prefixes = PREFIXES.map(|(prefix, name)| format!(" xmlns:{prefix}=\"{name}\"")).concat();
     let head = format!("<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<{root}{prefixes}>");
     content.insert_str(0, &head);
-    content += &format!("</{root}>\n");
-    (status, [("content-type", "application/xml; charset=utf-8")], content).into_response()
+    content + &format!("</{root}>\n")
 }
 
 /// Escapes text, and drops the characters that XML cannot hold. A parser would remove an unescaped
 /// carriage return, and so change the bytes of a card.
-pub(super) fn escape(text: &str) -> String {
+pub(crate) fn escape(text: &str) -> String {
     let mut xml = String::with_capacity(text.len());
     for character in text.chars().filter(|it| is_allowed(*it)) {
         match character {

@@ -24,6 +24,8 @@ use std::sync::{Arc, Mutex, OnceLock};
 pub(super) struct Intent {
     /// The body of a PUT. Opening the file for writing stores it.
     pub contents: Mutex<Option<Chunks>>,
+    /// The modification time that a PUT states.
+    pub mtime_ms: Option<i64>,
     /// A directory to delete with its contents. It is listed as empty, so that the library deletes
     /// it in one write instead of file by file.
     pub removes: Option<DavPath>,
@@ -120,8 +122,8 @@ impl Filesystem {
             Some(_) => return Err(Error::Expected(FsError::Exists)),
             None => self.check_parent(at).await?,
         }
-        let contents = lock(&self.intent.contents).take();
-        Ok(storage::put(&self.session, at, base.map(|base| base.version), contents).await?)
+        let (base, contents) = (base.map(|it| it.version), lock(&self.intent.contents).take());
+        Ok(storage::put(&self.session, at, base, contents, self.intent.mtime_ms).await?)
     }
 
     fn describe(&self, entry: Entry) -> Metadata {
@@ -223,6 +225,11 @@ impl DavFileSystem for Filesystem {
             let copy = files::copy(self.session.context(), &folder, &source.version, &to).await?;
             Ok(properties::patch(&self.session, from.folder, &copy, &changes).await?)
         })
+    }
+
+    fn get_quota(&self) -> FsFuture<'_, (u64, Option<u64>)> {
+        let free = rhizome_store::free_bytes(self.session.node().dir());
+        Box::pin(std::future::ready(Ok((0, free.ok()))))
     }
 
     fn have_props<'a>(&'a self, _: &'a DavPath) -> BoxFuture<'a, bool> {

@@ -7,7 +7,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_files::{APP, Folder, FolderId, RelPath};
 use rhizome_handlers::{Platform, files};
 
-pub(super) const PREFIX: &str = "/dav/files";
+pub(crate) const PREFIX: &str = "/dav/files";
 
 /// All but the unreserved characters of RFC 3986.
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');

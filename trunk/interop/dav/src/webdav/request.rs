@@ -2,9 +2,10 @@
 
 use super::filesystem::Intent;
 use super::location::{Location, PREFIX, forbidden};
+use super::modified::{self, TimePatch};
 use super::{locks, upload};
 use crate::Session;
-use crate::groupware::xml;
+use crate::groupware::xml::{self, Element};
 use crate::response::{from_error, plain};
 use axum::body::Body;
 use axum::extract::Request;
@@ -13,6 +14,7 @@ use axum::response::{IntoResponse, Response};
 use dav_server::davpath::DavPath;
 use dav_server::{DavMethod, DavMethodSet};
 use rhizome_api::ApiError;
+use rhizome_files::RelPath;
 use rhizome_handlers::files;
 
 /// The limit of `dav-server`.
@@ -24,6 +26,9 @@ pub(super) struct Checked {
     pub path: DavPath,
     pub writes: bool,
     pub intent: Intent,
+    /// The properties that a PROPFIND names, as empty XML elements.
+    pub requested: String,
+    pub times: Option<TimePatch>,
 }
 
 pub(super) struct Refusal(pub Box<Response>);
@@ -57,9 +62,12 @@ pub(super) async fn check(session: &Session, request: Request) -> Result<Checked
     check_etags(headers)?;
     let mut intent = Intent::default();
     match method {
-        DavMethod::Put => drop(changeable(session, &path)?),
+        DavMethod::Put => {
+            changeable(session, &path, None)?;
+            intent.mtime_ms = modified::of_upload(headers)?;
+        }
         DavMethod::Delete => {
-            changeable(session, &path)?;
+            changeable(session, &path, None)?;
             intent.removes = (text(headers, "depth") != Some("0")).then(|| path.clone());
         }
         DavMethod::Copy | DavMethod::Move => {
@@ -72,13 +80,23 @@ pub(super) async fn check(session: &Session, request: Request) -> Result<Checked
         DavMethod::Lock => locks::limit_timeout(headers),
         _ => {}
     }
-    let body = if method == DavMethod::Put {
+    let (body, root) = if method == DavMethod::Put {
         intent.contents = upload::receive(session, headers, body).await?.into();
-        Body::empty()
+        (Body::empty(), Element::default())
     } else {
         read_xml(method, body).await?
     };
-    Ok(Checked { request: Request::from_parts(parts, body), path, writes, intent })
+    let listed = root.child("D:prop").into_iter().flat_map(|it| &it.children);
+    let requested = listed.map(|it| Element::named(&it.name).to_xml()).collect();
+    let times = if method == DavMethod::PropPatch { TimePatch::of(&root)? } else { None };
+    Ok(Checked {
+        request: Request::from_parts(parts, body),
+        path,
+        writes,
+        intent,
+        requested,
+        times,
+    })
 }
 
 fn parse(url_path: &str) -> Result<DavPath, Refusal> {
@@ -87,14 +105,19 @@ fn parse(url_path: &str) -> Result<DavPath, Refusal> {
     Ok(path)
 }
 
-/// A location that the account may replace or remove, with everything below it.
-fn changeable(session: &Session, path: &DavPath) -> Result<Location, ApiError> {
+/// A location that the account may replace or remove, with everything below it, and may put
+/// at `to`.
+fn changeable(
+    session: &Session,
+    path: &DavPath,
+    to: Option<&RelPath>,
+) -> Result<Location, ApiError> {
     let location = Location::in_folder(session, path)?;
     let (folder, path) = location.names();
     if path.is_empty() {
         return Err(forbidden("cannot copy, move, replace or delete a whole folder"));
     }
-    files::check_movable(session.context(), &folder, &path).map(|()| location)
+    files::check_movable(session.context(), &folder, &path, to).map(|()| location)
 }
 
 /// The library deletes the destination first, so the rest of a COPY or MOVE must be possible.
@@ -114,7 +137,8 @@ fn destination(
         return Err(refuse(StatusCode::BAD_GATEWAY, "cannot copy or move to another server"));
     }
     let path = parse(url.path())?;
-    let (from, to) = (changeable(session, source)?, changeable(session, &path)?);
+    let to = changeable(session, &path, None)?;
+    let from = changeable(session, source, to.path.as_ref())?;
     if from.folder != to.folder {
         return Err(refuse(StatusCode::BAD_GATEWAY, "cannot copy or move to another folder"));
     }
@@ -150,14 +174,17 @@ fn check_depth(headers: &mut HeaderMap) -> Result<(), Refusal> {
 }
 
 /// The library's parser expands entities and recurses without a limit.
-async fn read_xml(method: DavMethod, body: Body) -> Result<Body, Refusal> {
+async fn read_xml(method: DavMethod, body: Body) -> Result<(Body, Element), Refusal> {
     let bytes = rhizome_http::wire::read(body, XML_BYTES_MAX).await;
     let bytes = bytes.ok_or_else(|| refuse(StatusCode::PAYLOAD_TOO_LARGE, "XML exceeds 64 KiB"))?;
     let takes_xml = matches!(method, DavMethod::PropFind | DavMethod::PropPatch | DavMethod::Lock);
-    if takes_xml && !bytes.is_empty() && !xml::is_valid(&bytes) {
-        return Err(malformed("the XML is malformed, nested too deeply, or has a DTD"));
+    if !takes_xml || bytes.is_empty() {
+        return Ok((bytes.into(), Element::default()));
     }
-    Ok(bytes.into())
+    let invalid = || malformed("the XML is malformed, nested too deeply, or has a DTD");
+    let text = xml::decode(&bytes).ok_or_else(invalid)?.into_owned();
+    let root = Element::parse(text.as_bytes()).map_err(|_| invalid())?;
+    Ok((text.into(), root))
 }
 
 pub(super) fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {

@@ -10,7 +10,7 @@ use rhizome_files::{APP, Folder};
 use rhizome_handlers::files::{self, Chunks};
 
 /// The folders that the account may read, as directories.
-pub(super) fn folders(session: &Session) -> Result<Vec<Entry>, ApiError> {
+pub(crate) fn folders(session: &Session) -> Result<Vec<Entry>, ApiError> {
     let is_granted = |it: &&Folder| session.context().check_read(APP, &it.id().versions()).is_ok();
     let all = files::folders(&**session.identity())?;
     Ok(all.iter().filter(is_granted).map(|folder| directory(folder.name.as_str())).collect())
@@ -52,10 +52,25 @@ pub(super) async fn put(
     at: &Location,
     base: Option<String>,
     contents: Option<Chunks>,
+    mtime_ms: Option<i64>,
 ) -> Result<Entry, ApiError> {
     let (folder, path) = at.names();
-    let request = PutRequest { folder, path, base, ..PutRequest::default() };
-    files::put_chunks(session.context(), request, contents).await
+    let request = PutRequest { folder, path, base, mtime_ms, ..PutRequest::default() };
+    let entry = files::put_chunks(session.context(), request, contents).await?;
+    match mtime_ms {
+        // The contents were the same, so no version was added.
+        Some(ms) if ms != entry.mtime_ms => set_modified(session, at, &entry, ms).await,
+        _ => Ok(entry),
+    }
+}
+
+pub(super) async fn set_modified(
+    session: &Session,
+    at: &Location,
+    entry: &Entry,
+    mtime_ms: i64,
+) -> Result<Entry, ApiError> {
+    files::set_modified(session.context(), &at.folder.to_string(), &entry.version, mtime_ms).await
 }
 
 pub(super) async fn create_directory(session: &Session, at: &Location) -> Result<Entry, ApiError> {
