@@ -12,7 +12,7 @@ use super::{conditions, digest, header};
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
 use rhizome_doc::Mutation;
-use rhizome_import::{Component, define_zones};
+use rhizome_import::Component;
 use rhizome_schema::{DOCUMENT_BYTES_MAX, Fields, Value};
 use std::sync::Arc;
 
@@ -58,9 +58,11 @@ pub(super) fn put(
     let placement = old.first().map_or_else(|| calendar.placement(kind, &at.name), placement_of);
     let mut writer = Writer::new(store);
     let mut new = upload.documents(&old, &placement, &mut writer)?;
-    // Without this field, the resource's name would follow its UID.
+    // Without `href`, the resource's name would follow its UID.
     for document in new.iter_mut().filter(|_| is_renamed) {
-        Arc::make_mut(&mut document.fields).insert(HREF.to_owned(), Value::Text(at.name.clone()));
+        let texts = [("uid", &upload.uid), (HREF, &at.name)];
+        let fields = texts.map(|(name, text)| (name.to_owned(), Value::Text(text.clone())));
+        Arc::make_mut(&mut document.fields).extend(fields);
     }
     if new.iter().any(|it| Value::fields_size(&it.fields) > DOCUMENT_BYTES_MAX) {
         let message = "the properties exceed 1 MiB, not counting attachments and notes";
@@ -70,8 +72,7 @@ pub(super) fn put(
     locked.write(mutations(&old, &new)?)?;
     let status = if old.is_empty() { StatusCode::CREATED } else { StatusCode::NO_CONTENT };
     // Without an ETag, the client fetches the resource with its added zones (RFC 4791, 5.3.4).
-    let is_verbatim =
-        kind == Kind::Contacts || define_zones(&String::from_utf8_lossy(body)).is_none();
+    let is_verbatim = Resource::completed(kind, &String::from_utf8_lossy(body)).is_none();
     Ok((status, is_verbatim.then(|| etag(&digest(body))), ()).into_response())
 }
 

@@ -82,7 +82,7 @@ impl Resource {
     pub fn version(&self) -> Option<Version> {
         if let Some((content, etag)) = self.original() {
             let bytes = match content {
-                Value::Text(text) => Some(text.len() as u64),
+                Value::Text(text) => Some(self.served_bytes(text) as u64),
                 other => BlobRef::from_value(other).ok().map(|blob| blob.bytes),
             };
             return Some(Version { etag: etag.to_owned(), bytes });
@@ -128,9 +128,19 @@ impl Resource {
             ("source", Value::Text(digest(self.outline().unwrap_or_default()))),
             ("delta", store(rhizome_block::encode(&delta).expect("texts and numbers encode"))?),
             ("etag", Value::Text(digest(uploaded))),
-            ("bytes", Value::Int(uploaded.len().try_into().unwrap_or(i64::MAX))),
+            ("bytes", Value::Int(self.served_bytes(uploaded).try_into().unwrap_or(i64::MAX))),
         ];
         Ok(Value::Map(entries.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()))
+    }
+
+    /// An uploaded text with the time zones that it uses but does not define. `None` if it lacks
+    /// none.
+    pub fn completed(kind: Kind, uploaded: &str) -> Option<String> {
+        (kind == Kind::Events).then(|| rhizome_import::define_zones(uploaded))?
+    }
+
+    fn served_bytes(&self, uploaded: &str) -> usize {
+        Self::completed(self.kind, uploaded).map_or(uploaded.len(), |text| text.len())
     }
 
     /// The delta and the version of the last PUT, if `source` shows no change since.

@@ -95,11 +95,7 @@ impl Store {
     pub fn content(&self, entry: &Entry) -> Result<Option<(String, Version)>> {
         let Some((resource, version)) = self.resource(entry)? else { return Ok(None) };
         let text = resource.content(&|blob| attachments::load(self, blob))?;
-        let complete = |text: String| match self.kind {
-            Kind::Contacts => text,
-            Kind::Events => rhizome_import::define_zones(&text).unwrap_or(text),
-        };
-        Ok(text.map(|text| (complete(text), version)))
+        Ok(text.map(|text| (Resource::completed(self.kind, &text).unwrap_or(text), version)))
     }
 
     fn locked<'a>(&'a self, edits: Option<Box<dyn EditGuard + 'a>>) -> Result<Locked<'a>> {
