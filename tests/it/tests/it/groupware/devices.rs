@@ -11,7 +11,7 @@ async fn offline_edits_in_a_client_and_the_console_merge_and_keep_unknown_proper
     let world = World::new();
     let (mut laptop, mut phone) = laptop_and_phone(&world).await;
     let (dav, card) = (Account::add(&phone, "--contacts"), card_with_photo());
-    dav.receives(BOOK, &["Enter this address"]).await;
+    dav.receives("/dav/contacts/", &["Enter this address"]).await;
     dav.put(ZOE, &card).is(201);
     agree(&[&laptop, &phone]).await;
 
