@@ -56,6 +56,8 @@ pub enum Feature {
     AbsentBrowsers,
     /// Digests instead of the lists of sets, if both sides of a connection propose them.
     SetDigests,
+    /// Further vaults, which hold only their own notes.
+    SeparateVaults,
 }
 
 impl Feature {
@@ -68,7 +70,8 @@ impl Feature {
             | Self::AttachmentRelease
             | Self::MoreRequests
             | Self::AbsentBrowsers
-            | Self::SetDigests => 3,
+            | Self::SetDigests
+            | Self::SeparateVaults => 3,
         }
     }
 }

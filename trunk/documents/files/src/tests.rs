@@ -86,6 +86,13 @@ fn documents_of_version_1_are_read_and_written_unchanged() {
     assert_eq!(Folder::from_fields(&folder.id().to_string(), &fields), Ok(folder));
 }
 
+#[test]
+fn a_further_vault_is_read() {
+    let folder = Folder { notes: true, separate_notes: true, ..renamed("docs", "docs") };
+    let fields = stored("folder-v1-separate.cbor", folder.to_fields());
+    assert_eq!(Folder::from_fields(&folder.id().to_string(), &fields), Ok(folder));
+}
+
 fn renamed(origin: &str, name: &str) -> Folder {
     let [origin, name] = [origin, name].map(|it| FolderName::parse(it).unwrap());
     Folder { name, ..Folder::new(origin) }

@@ -2,7 +2,7 @@
 
 use super::recording::{assert_documents, await_output, run, run_json};
 use super::views::{TRIP, await_attachments, written_files};
-use crate::folders::harness::{Device, FOLDER};
+use crate::folders::harness::{Device, Dir, FOLDER};
 use crate::support::{Node, World, add_peer, agree, folder, link, skip};
 use rhizome_api::DeviceKind;
 use serde_json::json;
@@ -113,10 +113,16 @@ async fn the_release_syncs_a_renamed_folder_and_prevents_its_deletion() {
 
     let refused = laptop.attempt(&["folder", "delete", "papers"]).unwrap_err();
     assert!(refused["exit"] == 6 && refused.to_string().contains("(desk)"), "{refused}");
+    let [home, work] = ["home", "work"].map(|name| Dir::create(world.dir().join(name)));
+    laptop.folder(&["add", home.as_str(), "--name", "home", "--notes"]);
+    let second = ["folder", "add", work.as_str(), "--name", "work", "--notes"];
+    let refused = laptop.attempt(&second).unwrap_err();
+    assert!(refused["exit"] == 6 && refused.to_string().contains("second vault"), "{refused}");
     desk.stop().await;
     desk.program = None;
     desk.start().await;
     laptop.eventually(&["delete", "papers"], |_| true).await;
+    laptop.attempt(&second).unwrap();
     desk.eventually(&["list"], |list| list["deleted"][0]["name"] == "papers").await;
     assert_eq!(desk.files.tree(), laptop.files.tree());
 }
