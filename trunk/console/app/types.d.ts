@@ -62,6 +62,22 @@ export type Methods = {
   'console.diff': { request: { before: string; after: string }; answer: DiffPart[]; event: never };
   'console.qr': { request: { text: string }; answer: { svg: string }; event: never };
   'console.storage': { request: object; answer: { attachment_bytes: number }; event: never };
+  'console.device.keep': { request: { device: string }; answer: object; event: never };
+  'console.snapshot.prune': {
+    request: { space?: string };
+    answer: Api['SnapshotPruneAnswer'];
+    event: never;
+  };
+  'console.space.reform': {
+    request: { space: string };
+    answer: Api['SpaceSpaceInfo'];
+    event: never;
+  };
+  'console.space.rescue': {
+    request: { space: string; words: string };
+    answer: Api['SpaceSpaceInfo'];
+    event: never;
+  };
   'console.login': {
     request: { enabled?: boolean };
     answer: { state: 'on' | 'off' | 'service' | 'unavailable' };

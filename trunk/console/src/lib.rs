@@ -17,6 +17,7 @@ mod pins;
 mod platform;
 mod ports;
 mod redirect;
+mod remedies;
 mod restart;
 mod router;
 mod session;

@@ -1,7 +1,7 @@
 //! The methods that the owner token may call: those whose policy allows it, and the console's own.
 
 use crate::picker::Purpose;
-use crate::{BackupJob, Site, changes, desktop, diff, folders, pins, session, vault};
+use crate::{BackupJob, Site, changes, desktop, diff, folders, pins, remedies, session, vault};
 use axum::body::Bytes;
 use axum::http::{HeaderMap, HeaderValue};
 use futures_util::stream::{self, BoxStream, StreamExt};
@@ -88,6 +88,7 @@ pub(crate) fn names(site: &Site) -> Vec<&'static str> {
     names.extend([DIFF, QR, STORAGE, WATCH, PING, LINK, FOLDER_PICK, FOLDER_ADD, SITE_PUBLISH]);
     names.extend([PIN_HISTORY, PIN_EXPORT, PIN_BUCKET, FOLDER_MODE, FOLDER_EXPIRE]);
     names.extend([FOLDER_IS_VAULT, FOLDER_NOTES, LOGIN]);
+    names.extend(remedies::names());
     if site.console().backups.get().is_some() {
         names.extend([BACKUP_READ, BACKUP_CLOSE]);
     }
@@ -113,6 +114,9 @@ pub(crate) async fn call(
     let request = Value::Object(read_json(&body)?);
     if name == rhizome_api::RecoveryRestore::NAME && !request["folders_to"].is_null() {
         site.console().picker.check(Purpose::Sync, text(&request, "folders_to")?)?;
+    }
+    if let Some((method, request)) = remedies::translate(name, &request) {
+        return Ok(answer(caller, method, request.to_string().into()).await);
     }
     let backups = site.console().backups.get();
     match (access, name) {

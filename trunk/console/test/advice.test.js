@@ -43,6 +43,16 @@ test('a space that needs a reform or a rescue is not promised to recover by itse
     assert.doesNotMatch(adviceFor(`rhizome space ${verb} Family`).text, /by itself/);
 });
 
+test('the last resorts have steps of their own', () => {
+  const steps = (action) => adviceFor(action).steps;
+  assert.deepEqual(steps('rhizome snapshot prune'), ['prune']);
+  assert.deepEqual(steps('rhizome snapshot prune --space Trip'), ['prune']);
+  assert.deepEqual(steps('rhizome snapshot prune --forget-history'), ['storage']);
+  assert.deepEqual(steps('or: rhizome space rescue Trip'), ['rescue-space']);
+  assert.deepEqual(steps('ask an owner to run: rhizome space reform Trip --anyway'), ['spaces']);
+  assert.deepEqual(steps('to keep desk: rhizome device keep desk'), ['devices', 'keep-device']);
+});
+
 test('plain advice stays, and each command becomes a step', () => {
   assert.deepEqual(adviceFor('bring desk online'), { text: 'Bring desk online.', steps: [] });
   const { text, steps } = adviceFor('bring desk online; if it is lost: rhizome device lost desk');

@@ -12,10 +12,14 @@ export type Step =
   | 'health'
   | 'host-space'
   | 'join-space'
+  | 'keep-device'
+  | 'prune'
   | 'rebuild'
   | 'recover'
+  | 'reform-space'
   | 'relink'
   | 'repair'
+  | 'rescue-space'
   | 'resume'
   | 'settings'
   | 'sites'
@@ -46,7 +50,12 @@ const REMEDIES: [RegExp, string, Step?][] = [
   ],
   [/rhizome folder cache/, 'This computer can keep a second copy of everything.', 'storage'],
   [
-    /rhizome (folder expire|snapshot prune)/,
+    /^rhizome snapshot prune($| --space )/,
+    'You can delete this history from this computer now.',
+    'prune',
+  ],
+  [
+    /^(?!rhizome snapshot prune($| --space )).*rhizome (folder expire|snapshot prune)/,
     'To free space, empty the trash or keep less history.',
     'storage',
   ],
@@ -77,6 +86,7 @@ const REMEDIES: [RegExp, string, Step?][] = [
     'Review your devices, and remove any that you do not trust.',
     'devices',
   ],
+  [/rhizome device keep/, 'If you trust it, you can keep it.', 'keep-device'],
   [/rhizome device join/, 'You can link this device again from one that works.', 'relink'],
   [/rhizome space host/, 'Your cloud peer can keep an encrypted copy.', 'host-space'],
   [
@@ -85,11 +95,16 @@ const REMEDIES: [RegExp, string, Step?][] = [
     'join-space',
   ],
   [
-    /rhizome space reform/,
-    'If its host is permanently lost, an owner can continue the space without it.',
-    'spaces',
+    /^(?!ask an owner).*rhizome space reform/,
+    'If its host is lost or no longer works, you can continue the space from this computer.',
+    'reform-space',
   ],
-  [/rhizome space rescue/, 'Your recovery kit can restore your access to the space.', 'spaces'],
+  [/^ask an owner.*rhizome space reform/, 'Ask an owner to reform the space.', 'spaces'],
+  [
+    /rhizome space rescue/,
+    'Your recovery kit can restore your access to the space.',
+    'rescue-space',
+  ],
   [/rhizome space restore/, 'Syncing resumes by itself if the space’s host comes back.', 'spaces'],
   [/rhizome space (?!host|join|reform|rescue|restore)/, 'Review the space under Spaces.', 'spaces'],
   [/rhizome (quarantine|conflict) /, 'Review the changes under Conflicts.', 'conflicts'],

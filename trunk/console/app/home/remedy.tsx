@@ -15,11 +15,12 @@ import type { IconName } from '../ui/icons.js';
 import { href } from '../ui/route.js';
 import { type Step, adviceFor } from './advice.ts';
 import { checkHealth, repair } from './health.tsx';
+import { keepDevice, prune, reformSpace, rescueSpace } from './last-resorts.tsx';
 
 type Holding = Api['HoldingStatus'];
 
 /** Returns the address to go to, if any. */
-type Run = (context: Context, holding?: Holding) => unknown;
+type Run = (context: Context, holding: Holding | undefined, action: string) => unknown;
 
 /** A folder's id among the holdings is `FOLDER` or `SPACE/FOLDER`. */
 function folderOf(holding?: Holding) {
@@ -53,6 +54,11 @@ const hostSpace: Run = async ({ backend, monitor }, holding) => {
   await monitor.refresh();
 };
 
+const forSpace =
+  (run: (context: Context, space: Holding) => unknown): Run =>
+  (context, holding) =>
+    holding?.kind === 'space' ? run(context, holding) : href('spaces');
+
 const STEPS: Record<Step, [label: string, Run]> = {
   'add-peer': ['Add a cloud peer', (context) => addPeer(context)],
   backup: ['Review backups', () => href('backup')],
@@ -63,10 +69,18 @@ const STEPS: Record<Step, [label: string, Run]> = {
   health: ['Run health check', (context) => checkHealth(context)],
   'host-space': ['Use my cloud peer', hostSpace],
   'join-space': ['Use a new invite', (context) => joinSpace(context)],
+  'keep-device': ['Keep it', (context, _, action) => keepDevice(context, action)],
+  prune: [
+    'Delete history',
+    (context, space, action) =>
+      !space && action.includes(' --space ') ? href('spaces') : prune(context, space),
+  ],
   rebuild: ['Rebuild index', (context) => checkHealth(context, true)],
   recover: ['Recover', (context) => recover(context)],
+  'reform-space': ['Continue from here', forSpace(reformSpace)],
   relink: ['Link again', (context) => joinIdentity(context)],
   repair: ['Repair', (context) => repair(context)],
+  'rescue-space': ['Use recovery kit', forSpace(rescueSpace)],
   resume: ['Resume', resume],
   settings: ['Open Settings', () => href('settings')],
   sites: ['Review sites', () => href('sites')],
@@ -108,6 +122,7 @@ export function RemedyRow({
     const address = await STEPS[step][1](
       context,
       candidates.length === 1 ? candidates[0] : undefined,
+      action ?? '',
     );
     if (typeof address !== 'string') return;
     onLeave?.();
