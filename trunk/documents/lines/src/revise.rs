@@ -27,8 +27,10 @@ pub fn edited(
     let (name, mut next) = (kind.lines_field(), new.clone());
     let keeps = |field: &str| old.get(field) == new.get(field);
     let is_edited = old.keys().chain(new.keys()).any(|it| original::is_content(it) && !keeps(it));
-    if is_edited && keeps(ORIGINAL) && original::upload(new).is_some() {
-        let respelled = original::respelled(kind, new).filter(|_| keeps(name));
+    let has_own_upload = !keeps(ORIGINAL) && new.contains_key(ORIGINAL);
+    if is_edited && !has_own_upload && original::upload(old).is_some() {
+        next.insert(ORIGINAL.to_owned(), old[ORIGINAL].clone());
+        let respelled = original::respelled(kind, &next);
         next.extend(respelled.map(|text| (name.to_owned(), Value::Text(text))));
         next.remove(ORIGINAL);
     }
