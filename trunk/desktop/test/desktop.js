@@ -46,7 +46,9 @@ export class Desktop {
   }
 
   async logIn() {
-    const screen = this.start('Xvfb', '-displayfd', '1', '-screen', '0', '1280x900x24', '-nolisten', 'tcp', '-noreset');
+    // Only an abstract socket: in a network namespace, Xvfb would replace the file of a real display.
+    const sockets = ['-displayfd', '1', '-nolisten', 'tcp', '-nolisten', 'unix'];
+    const screen = this.start('Xvfb', ...sockets, '-screen', '0', '1280x900x24', '-noreset');
     this.env.DISPLAY = `:${String(await once(screen.stdout, 'data')).trim()}`;
     const address = (this.env.DBUS_SESSION_BUS_ADDRESS = `unix:path=${this.env.XDG_RUNTIME_DIR}/bus`);
     await once(this.start('dbus-daemon', '--session', '--print-address', `--address=${address}`).stdout, 'data');
