@@ -18,17 +18,20 @@ const COMMANDS: &str = "git gitmodules githooks github gitea forgejo gitlab hg h
     fish tmux mozilla thunderbird wine var kde gnome xmonad fluxbox termux env flaskenv renviron \
     pam_environment forward qmail rhosts shosts mailcap mailfilter htaccess htpasswd xsession \
     xclients xresources xdefaults directory autorun autoopen rspec pth tool-versions exports \
-    functions path extra ghci latexmk guile ocamlinit";
+    functions path extra ghci latexmk guile rdata justfile erlang simplecov lefthook dotfiles \
+    clangd gnus lein stack helix";
 
 /// Endings of a name without an extension, as in `.bashrc`, `.zprofile` and `.gdbinit`.
-const ENDINGS: &str = "rc profile login logout env init aliases config credentials completion";
+const ENDINGS: &str = "rc profile login logout env init aliases config credentials completion \
+    hooks rules -version";
 
 /// Prefixes of the files of shells and of Rhizome.
 const PREFIXES: &str = "bash_ zsh_ zcomp rhizome";
 
 /// Extensions of programs.
 const SCRIPTS: &str = "sh bash zsh fish ps1 bat cmd exe dll so dylib jar js cjs mjs ts cts mts py \
-    pth rb pl php lua el vim desktop service zwc";
+    pth rb pl php lua el vim desktop service zwc exs erl clj kts groovy gradle r jl tcl nu vbs \
+    lnk command";
 
 /// Extensions of a hidden settings file, such as `.gitlab-ci.yml` or `.mcp.json`.
 const SETTINGS: &str = "json jsonc json5 yml yaml toml ini cfg conf config";
@@ -71,7 +74,7 @@ fn folded(name: &str) -> String {
 }
 
 fn is_protected_name(name: &str) -> bool {
-    if lists(SYNC, name) || lists(COMMANDS, name) {
+    if lists(SYNC, name) || lists(COMMANDS, name) || lists(INNER, name) {
         return true;
     }
     let variants = "d local dev development prod production staging test";
@@ -87,10 +90,12 @@ fn is_protected_name(name: &str) -> bool {
 
 fn is_protected_within(hidden_parent: &str, name: &str) -> bool {
     let stem = name.split('.').next().unwrap_or_default();
-    let is_script = name.rsplit_once('.').is_some_and(|(_, it)| lists(SCRIPTS, it));
+    let extension = name.rsplit_once('.').map_or("", |it| it.1);
+    // Joplin and Obsidian keep their data as JSON in hidden directories.
+    let is_settings = lists(SETTINGS, extension) && !extension.starts_with("json");
     // Resilio Sync keeps its settings in a directory that Joplin also uses.
     let is_resilio = hidden_parent == "sync" && lists("id ignorelist streamslist", stem);
-    is_script || is_resilio || lists(INNER, stem)
+    lists(SCRIPTS, extension) || is_settings || is_resilio || lists(INNER, stem)
 }
 
 fn lists(list: &str, name: &str) -> bool {
@@ -121,7 +126,9 @@ mod tests {
             .gitconfig .gdbinit .config/autostart/a.desktop .vscode/tasks.json .mcp.json \
             .github/workflows/a.yml .gitlab-ci.yml .eslintrc.cjs .dir-locals.el .tmux.conf \
             .obsidian/plugins/a/data.json .obsidian/community-plugins.json .new/hooks/a \
-            .new/a/b.py .new/settings.local.json .trash/.git/config .htaccess .git/._config";
+            .new/a/b.py .new/settings.local.json .trash/.git/config .htaccess .git/._config \
+            .hooks/pre-commit .git-hooks/pre-push .bin/ls .RData .iex.exs .justfile .cursorrules \
+            .python-version .woodpecker/build.yml .new/languages.toml";
         for path in paths.split(' ') {
             assert!(is_protected(path), "{path}");
         }
