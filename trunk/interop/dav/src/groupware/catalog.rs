@@ -3,7 +3,7 @@
 
 use super::digest;
 use super::failure::Result;
-use super::resource::{CALENDAR, Document, HREF, Resource, StoredCalendar, Version};
+use super::resource::{CALENDAR, Document, HREF, Resource, StoredCalendar, Version, recurrence_id};
 use super::target::{Kind, Location, is_segment};
 use rhizome_import::served;
 use rhizome_schema::DocPath;
@@ -40,6 +40,8 @@ pub(super) struct Entry {
     pub paths: Vec<DocPath>,
     pub version: Version,
     pub calendar_name: Option<String>,
+    /// An edited occurrence without its series. It never takes the name of a series.
+    is_detached: bool,
 }
 
 impl Catalog {
@@ -129,7 +131,7 @@ impl Catalog {
         let mut all = self.claims.remove(at).unwrap_or_default();
         touched.extend(located(at, &all).map(|it| it.0));
         edit(&mut all);
-        all.sort_by(|one, other| one.paths[0].id().cmp(other.paths[0].id()));
+        all.sort_by_cached_key(|it| (it.is_detached, it.paths[0].id().to_owned()));
         touched.extend(located(at, &all).map(|it| it.0));
         if !all.is_empty() {
             self.claims.insert(at.clone(), all);
@@ -161,6 +163,7 @@ fn claim(collection: &str, resource: &Resource) -> Option<(Location, Arc<Entry>)
         paths: documents.iter().map(|it| it.path.clone()).collect(),
         version: resource.version()?,
         calendar_name: kind.pick(None, documents.first()?.text(CALENDAR)).map(str::to_owned),
+        is_detached: recurrence_id(&documents.first()?.fields).is_some(),
     };
     Some((Location::new(collection, &name), Arc::new(entry)))
 }

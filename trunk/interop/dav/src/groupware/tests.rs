@@ -145,6 +145,23 @@ fn colliding_names_and_uids_hide_nothing_and_an_update_reads_only_its_own_docume
 }
 
 #[test]
+fn a_series_keeps_its_name_when_two_documents_replace_one_occurrence() {
+    let time = r#"{"$timestamp": "2027-01-04T09:00:00Z"}"#;
+    let common = format!(r#""uid": "1", "href": "x.ics", "start": {time}"#);
+    let edited = format!(r#"{{{common}, "recurrenceId": {time}}}"#);
+    let series = format!(r#"{{{common}, "recurrence": "FREQ=DAILY"}}"#);
+    let all = [
+        document("events/a", &edited),
+        document("events/b", &edited),
+        document("events/c", &series),
+    ];
+    let mut catalog = Catalog::new(Kind::Events, Vec::new());
+    all.iter().for_each(|it| catalog.note(&it.path, Some(it)));
+    assert_eq!(catalog.settle(&|_| Ok(all.to_vec())).unwrap().len(), 2);
+    assert_eq!(catalog.get(&Location::new("default", "x.ics")).unwrap().uid, "1");
+}
+
+#[test]
 fn a_token_survives_a_reload_but_not_a_rollback_of_the_log() {
     let (mut log, at) = (ChangeLog::new(b"seed"), |name| Location::new("work", name));
     log.record(at("a.ics"), "01");
