@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -64,7 +65,10 @@ async function series({ pod, assistant, account, headers }) {
   assert.equal((await agenda(assistant))[0].end, '2026-03-03T21:00:00+01:00');
   await undo(pod, moved);
 
-  await assistant.call('set', { path, occurrence, fields: { title: 'Party' } });
+  const party = await assistant.call('set', { path, occurrence, fields: { title: 'Party' } });
+  // Every device derives this id, so that concurrent edits meet in one document.
+  const name = `${path.slice('events/'.length)}@${Date.parse(occurrence)}`;
+  assert.equal(party.path, `events/${createHash('sha256').update(name).digest('hex').slice(0, 32)}`);
   await assistant.call('delete', { path, occurrence: first.occurrence });
   await assistant.call('delete', { path: concert.path });
   await assistant.refused('delete', { path, occurrence: first.occurrence }, /no such `occurrence`/);

@@ -103,7 +103,8 @@ impl Series {
         let shift = at * MICROS - time(main, "start").or(time(main, "due"))?;
         let mut fields = Fields::clone(main);
         fields.retain(|name, _| {
-            !["recurrence", "attachments", "original", "davLayout"].contains(&&**name)
+            !["recurrence", "attachments", "original", "davLayout", "href", "formerStarts"]
+                .contains(&&**name)
         });
         let stamp = |micros| Value::Timestamp(rhizome_schema::Timestamp { micros });
         for name in ["start", "end", "due"] {

@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use rhizome_api::data::{CompareOp, Document, Filter, Merge, Write};
 use rhizome_api::{ApiError, Problem};
 use rhizome_import::served::{Served, text};
+use rhizome_lines::original::digest;
 use rhizome_schema::json::{fields_from_tree, fields_to_json};
 use std::sync::Arc;
 
@@ -70,7 +71,12 @@ impl Found {
             let message = "the event has no such `occurrence`; take it from `agenda`";
             return Err(ApiError::new(Problem::NOT_FOUND, message));
         };
-        let id = HEXLOWER.encode(&rhizome_home::clock::random::<16>());
+        // Two devices that edit this occurrence write one document, so that it does not show twice.
+        let main = self.series.main().map_or("", |it| it.path.id());
+        let mut id = digest(format!("{main}@{}", at.unwrap_or_default() * 1000));
+        if self.series.events().iter().any(|it| it.path.id() == id) {
+            id = HEXLOWER.encode(&rhizome_home::clock::random::<16>());
+        }
         let path = format!("events/{id}");
         let json = serde_json::from_str(&fields_to_json(&fields)).map_err(|it| malformed(&it))?;
         self.event = Event { path: rhizome_request::document(&path)?, fields: Arc::new(fields) };
