@@ -14,7 +14,7 @@ const SINGLE: &str = "VERSION PRODID UID N BDAY KIND GENDER SUMMARY LOCATION STA
                       DUE DURATION RECURRENCE-ID CREATED CLASS PRIORITY TRANSP TRIGGER ACTION";
 
 /// Outside an alarm, these remain from an edit of an alarm that another device removed.
-const OF_ALARMS: &str = "TRIGGER ACTION REPEAT ACKNOWLEDGED";
+const OF_ALARMS: &str = "TRIGGER ACTION REPEAT ACKNOWLEDGED X-WR-ALARMUID";
 
 /// Their fields decide how often an entry occurs.
 const ENTRIES: &str = "TEL EMAIL URL ADR ATTENDEE ORGANIZER";
@@ -24,6 +24,8 @@ pub fn settled(lines: Vec<Line>) -> Vec<Line> {
     let (mut own, nested) = split_nested(lines);
     let has_end = find(&own, "DTEND").is_some();
     own.retain(|line| !(is_one_of(OF_ALARMS, line) || has_end && line.name == "DURATION"));
+    // This would close the record early, and break the rest of its file.
+    own.retain(|line| line.name != "END");
     separate_groups(&mut own);
     let (mut lines, mut seen) = (deduplicated(&own), BTreeSet::new());
     for unit in units(&nested) {

@@ -35,6 +35,14 @@ fn untouched_lines_of_a_card_keep_their_bytes() {
 }
 
 #[test]
+fn stray_lines_neither_close_an_event_nor_outlive_their_alarm() {
+    let lines = "END:VEVENT\nX-WR-ALARMUID:1\nX-KEPT:1\n";
+    let text = written(&event("DTSTART:20270104T090000Z"), &json!({ "icalendar": lines }));
+    assert_eq!(text.matches("END:VEVENT").count(), 1, "{text}");
+    assert!(text.contains("X-KEPT:1") && !text.contains("ALARMUID"), "{text}");
+}
+
+#[test]
 fn spelling_and_reminders_do_not_make_an_earlier_import_outdated() {
     let hashes = |text: String, importer| Run::new(&file("a", text), importer).identities();
     assert_eq!(
