@@ -163,10 +163,24 @@ pub async fn look_again(identity: &Arc<Identity>) {
         let state = replica.control().state();
         state.voters().iter().any(|voter| !state.is_live(voter))
     });
-    if is_one_removed.await.unwrap_or(false) || was_any_full(identity) || is_one_off(identity).await
+    if is_one_removed.await.unwrap_or(false)
+        || was_any_full(identity)
+        || is_one_off(identity).await
+        || is_host_without_vote(identity).await
     {
         plan_voters(identity).await;
     }
+}
+
+/// Whether a connected host does not vote. The plan that its connection started has no effect if
+/// another change of voters is in progress.
+async fn is_host_without_vote(identity: &Identity) -> bool {
+    let hosts = Vec::from_iter(identity.full_hosts().keys().copied());
+    if hosts.is_empty() || identity.is_space() {
+        return false;
+    }
+    let voters = voters(identity).await;
+    hosts.iter().any(|host| !voters.contains(host))
 }
 
 async fn is_one_off(identity: &Identity) -> bool {
