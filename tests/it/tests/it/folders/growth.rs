@@ -73,7 +73,9 @@ async fn a_host_reads_only_the_packs_that_are_due_and_repairs_what_it_finds() {
         cloud.start().await;
     }
     cloud.stop().await;
-    let last = store_files(&cloud, "pack").pop().unwrap();
+    // A block that arrives after the first pack is full begins a third one.
+    let packs = store_files(&cloud, "pack");
+    let (second, last) = (&packs[1], packs.last().unwrap().clone());
     corrupt_largest_block_in([last.clone()]);
     let corrupt = fs::read(&last).unwrap();
 
@@ -83,7 +85,7 @@ async fn a_host_reads_only_the_packs_that_are_due_and_repairs_what_it_finds() {
         || serde_json::from_slice::<Json>(&fs::read(cursor_path(&cloud)).unwrap()).unwrap();
     becomes("the scrub ends", || cursor()["next_pack"] != 0 && cursor()["due_bytes"] == 0).await;
     let next = format!("{}.pack", cursor()["next_pack"]);
-    assert!(last.ends_with(next) && fs::read(&last).unwrap() == corrupt);
+    assert!(second.ends_with(next) && fs::read(&last).unwrap() == corrupt);
 
     cloud.stop().await;
     scrub_is_due(&cloud, 2);
