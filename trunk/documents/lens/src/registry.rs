@@ -19,8 +19,9 @@ const COLLECTION: &str = "rhizome.schemas";
 /// The schema of the collections that importers write.
 pub const IMPORTED: &str = include_str!("../schemas/imported.json");
 
-/// Its first revision, which lenses refer to by CID.
+/// Its earlier revisions, which lenses refer to by CID.
 const IMPORTED_1: &str = include_str!("../schemas/imported-1.json");
+const IMPORTED_2: &str = include_str!("../schemas/imported-2.json");
 
 /// The schema of synced folders and their versions.
 const FILES: &str = include_str!("../schemas/files.json");
@@ -123,7 +124,7 @@ pub fn imported() -> Chain {
 /// All revisions of the built-in schema of imported data, oldest first.
 #[must_use]
 pub fn imported_revisions() -> Vec<Chain> {
-    vec![built_in(IMPORTED_1), imported()]
+    vec![built_in(IMPORTED_1), built_in(IMPORTED_2), imported()]
 }
 
 /// The built-in schema of synced folders. It is listed once the identity has a folder.

@@ -27,7 +27,8 @@ fn the_published_schema_of_imports_keeps_its_cid() {
     expect!["bafyreianltmvgpgc56d5lkoq7veb3gfj5gryifwhogu6nvi6ynyt6pxvtu"]
         .assert_eq(&registry::imported_revisions()[0].schema.cid().to_string());
     expect!["bafyreiclr7pxxisfss35xvtxks6nevoorx3krwznhwsmp6cc3sffnw45om"]
-        .assert_eq(&registry::imported().schema.cid().to_string());
+        .assert_eq(&registry::imported_revisions()[1].schema.cid().to_string());
+    expect![""].assert_eq(&registry::imported().schema.cid().to_string());
 }
 
 #[test]
