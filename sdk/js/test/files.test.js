@@ -67,7 +67,7 @@ test('the example of the guide runs', async (t) => {
   await rhizome.files.create('docs');
   await rhizome.files.createDirectory('docs', 'plans');
   await rhizome.files.upload('docs', 'todo.txt', new Blob(['Pack\n']));
-  const [, code] = /```js\n(.*?)```/s.exec(readFileSync(new URL('../../../docs/guide/app-files.md', import.meta.url), 'utf8'));
+  const [, code] = /\n## Files\n.*?```js\n(.*?)```/s.exec(readFileSync(new URL('../../../docs/guide/apps.md', import.meta.url), 'utf8'));
   const example = await import(`data:text/javascript,${encodeURIComponent(`export default async (requestAccess, token) => {${code}}`)}`);
   await example.default(() => rhizome);
   assert.equal(await (await rhizome.files.download('docs', 'plans/todo.txt')).text(), 'Pack\nBuy milk\n');
