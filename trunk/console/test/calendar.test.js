@@ -229,6 +229,8 @@ test('the alarms of an event without the field are its reminders', () => {
   const icalendar = alarms.map((lines) => `BEGIN:VALARM\n${lines}\nEND:VALARM\n`).join('');
   assert.deepEqual(calendar.remindersOf({ ...WEEKLY, icalendar }), [10, 1560, 0, -540]);
   assert.deepEqual(edit({ ...WEEKLY, icalendar }, { reminders: [] }), { reminders: [] });
+  // An earlier release removed the last alarm, and left the field.
+  assert.deepEqual(calendar.remindersOf({ ...WEEKLY, icalendar: 'UID:weekly\n', reminders: [5] }), []);
 });
 
 test('exceptions that missed a move of their series follow it', () => {

@@ -15,9 +15,10 @@ const GRACE_MS = 15 * MINUTE_MS;
 
 const UNIT_S = new Map(Object.entries({ W: 604_800, D: 86_400, H: 3600, M: 60, S: 1 }));
 
-/** The `VALARM` lines count if there are any, because earlier releases write only those. */
+/** The lines count if there are any, because earlier releases add and remove alarms only there. */
 export function remindersOf(fields: Fields) {
-  const alarms = textOf(fields.icalendar).match(/^BEGIN:VALARM$.*?^END:VALARM$/gims);
+  const lines = textOf(fields.icalendar);
+  const alarms = lines ? (lines.match(/^BEGIN:VALARM$.*?^END:VALARM$/gims) ?? []) : undefined;
   const all = alarms?.map((it) => minutesOf(it, Boolean(fields.start))) ?? listOf(fields.reminders);
   return [...new Set(all)].filter((it): it is number => Number.isInteger(it));
 }

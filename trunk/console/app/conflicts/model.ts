@@ -4,6 +4,7 @@ import { OWN_APP, newId } from '../model/documents.js';
 import { PodError } from '../model/error.js';
 import { fieldsOf, valueAt } from '../model/values.js';
 import type { Api, Backend, Fields } from '../types.js';
+import { linkTimes } from './records.ts';
 import { combineLines, growsInto } from './text.js';
 
 const HISTORY_MAX = 1000;
@@ -49,7 +50,8 @@ export async function readChoices(backend: Backend, conflict: Conflict): Promise
       (field === 'body' || values.some((text) => text.includes('\n')));
     return { field, current, others, combined: hasLines ? values.reduce(combineLines) : undefined };
   });
-  return app === OWN_APP && path.startsWith('notes/') ? linkRenames(choices) : choices;
+  const isNote = app === OWN_APP && path.startsWith('notes/');
+  return isNote ? linkRenames(choices) : linkTimes(conflict, choices);
 }
 
 /** Renaming a note also renames its file and sets its title property. */

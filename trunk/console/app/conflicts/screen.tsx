@@ -16,6 +16,7 @@ import { type Place, fromPlaces } from '../share/places.ts';
 import { toast } from '../ui/dialog.js';
 import { CopiesCard } from './copies.tsx';
 import { type Choice, type Conflict, EDITED, canKeepBoth, readChoices, resolve } from './model.ts';
+import { comparedFields, comparedName } from './records.ts';
 
 type Listed = Conflict & { place: Place };
 
@@ -83,10 +84,11 @@ function Versions({ conflict, choice }: { conflict: Listed; choice: Choice }) {
       </Button>
     );
   };
-  const shown = (value: unknown) => (field || value === undefined ? value : documentText(value));
+  const shown = (value: unknown) =>
+    field || value === undefined ? value : documentText(comparedFields(conflict, value));
   return (
     <>
-      {field && <h3>{field === 'body' ? 'Text' : capitalize(field)}</h3>}
+      {field && <h3>{field === 'body' ? 'Text' : capitalize(comparedName(conflict, field))}</h3>}
       <div class="columns versions">
         <div>
           <small>Current version</small>
