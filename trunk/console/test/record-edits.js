@@ -8,7 +8,7 @@ const base64 = (text) => btoa(text.repeat(40));
 
 /** `|` separates lines. */
 const crlf = (text) => text.replaceAll('|', '\r\n');
-const alarm = (trigger) => `BEGIN:VALARM|ACTION:DISPLAY|DESCRIPTION:Ring|TRIGGER:${trigger}|END:VALARM|`;
+const alarm = (trigger) => `BEGIN:VALARM|UID:a${parseInt(trigger.slice(3))}|ACTION:DISPLAY|DESCRIPTION:Ring|TRIGGER:${trigger}|END:VALARM|`;
 
 export const CARD = (uid) =>
   crlf(
@@ -119,6 +119,8 @@ export const EVENT_EDITS = {
       )(text),
     check: (all) => assert.deepEqual(all.filter((it) => it.title === 'Gala').map((it) => it.week), [3]),
   },
+  raisePriority: { property: 'priority', dav: add('PRIORITY:1'), fields: lines('PRIORITY:1'), has: /^PRIORITY:1/m },
+  lowerPriority: { property: 'priority', dav: add('PRIORITY:9'), fields: lines('PRIORITY:9'), has: /^PRIORITY:9/m },
   dismiss: { dav: add('X-MOZ-LASTACK:20270104T084500Z'), has: /X-MOZ-LASTACK:20270104T084500Z/ },
   addAlarm: { dav: replace(/END:VEVENT/, `${alarm('-PT90M')}END:VEVENT`), fields: () => ({ reminders: [15, 45, 90] }), has: /PT90M/ },
   removeFirstAlarm: withoutAlarm(15),
@@ -131,4 +133,16 @@ export const EVENT_EDITS = {
   },
   uninvite: { dav: remove('bo@example'), fields: drop('attendees', 'bo@'), gone: /bo@example/ },
   invite: { dav: add('ATTENDEE:mailto:cy@example.org'), fields: append('attendees', { address: 'cy@example.org' }), has: /cy@/ },
+};
+
+const retime = (minutes) => ({ dav: replace(/PT15M/, `PT${minutes}M`), has: new RegExp(`PT${minutes}M`) });
+const locate = (name, at) => ({ dav: replace(/Old barn\r\nGEO:.*/, `${name}|GEO:${at}`) });
+
+/** Edits that occur only in fixed pairs. */
+export const PAIRED_EDITS = {
+  ringEarlier: retime(20),
+  ringLater: retime(5),
+  meetAtLake: locate('Lake', '1;1'),
+  meetAtHill: locate('Hill', '2;2'),
+  makeAllDay: { dav: replace(/DTSTART:.*\r\nDTEND:.*/, 'DTSTART;VALUE=DATE:20270104|DTEND;VALUE=DATE:20270105') },
 };

@@ -8,8 +8,11 @@ import { spaceSettled } from '../../../sdk/js/test/support/barrier.js';
 import { untilOk } from '../../../sdk/js/test/support/wait.js';
 import { Random } from '../../cli/test/household/random.js';
 import { Assistant } from './assistant.js';
+import { load } from './load.js';
 import { Pod } from './pod.js';
-import { CARD, CARD_EDITS, EVENT_EDITS, SERIES } from './record-edits.js';
+import { CARD, CARD_EDITS, EVENT_EDITS, PAIRED_EDITS, SERIES } from './record-edits.js';
+
+const { readChoices, resolve } = await load('app/conflicts/model.ts');
 
 const SEED = process.env.RHIZOME_SEED ?? '1';
 const RANDOM_PAIRS = process.env.RHIZOME_LONG ? 600 : 40;
@@ -26,6 +29,9 @@ const FIXED = [
   'cancelSecond cancelThird',
   'cancelSecond rename',
   'addAlarm moveByHours',
+  'ringEarlier ringLater',
+  'makeAllDay cancelSecond',
+  'editFourth makeAllDay',
   'moveByHours editFourth',
   'cancelThird moveByDays',
   'removeFirstAlarm removeSecondAlarm',
@@ -37,6 +43,9 @@ const FIXED = [
   'addMember addOtherMember',
   'addPhone addEmail',
 ];
+
+/** Pairs that end in a conflict. */
+const CONTESTED = ['moveByDays lengthen', 'moveByDays lengthen', 'raisePriority lowerPriority', 'meetAtLake meetAtHill'];
 
 const unfolded = (text) => text.replaceAll('\r\n ', '');
 
@@ -51,7 +60,8 @@ function randomCase(random) {
 
 function fixedCase(pair) {
   const names = pair.split(' ');
-  return { kind: KINDS.find(({ edits }) => names[0] in edits), names, ways: ['dav', 'dav'] };
+  const kind = names[0] in CARD_EDITS ? KINDS[0] : { ...KINDS[1], edits: { ...EVENT_EDITS, ...PAIRED_EDITS } };
+  return { kind, names, ways: ['dav', 'dav'] };
 }
 
 class Member {
@@ -157,6 +167,7 @@ function check({ kind, names }, text, documents) {
     check?.(occurrences(component));
   }
   if (kind.collection !== 'events') return;
+  if (names.includes('makeAllDay')) assert.doesNotMatch(served, /^(EXDATE|RECURRENCE-ID):/m);
   const triggers = [...served.matchAll(/^TRIGGER:-PT(\d+)M/gm)].map((match) => Number(match[1]));
   assert.deepEqual(documents.find(({ fields }) => fields.recurrence).fields.reminders.toSorted(), triggers.toSorted());
   assert.equal(occurrences(component).length, 6 - names.filter((it) => it.startsWith('cancel')).length);
@@ -168,7 +179,7 @@ test(`offline edits of contacts and events merge (seed ${SEED})`, async (t) => {
   await pods[1].joinSpace(pods[0], 'Family');
   const [ana, ben] = await Promise.all(pods.map((pod) => Member.of(t, pod)));
   const random = new Random(SEED);
-  const all = [fixedCase('moveByDays lengthen'), ...FIXED.map(fixedCase)];
+  const all = [...CONTESTED, ...FIXED].map(fixedCase);
   all.push(...Array.from({ length: RANDOM_PAIRS }, () => randomCase(random)));
   all.forEach((one, at) => (one.uid = `record-${at}-0123456789abcdef`));
   for (const one of all) await ana.dav(one, one.kind.base(one.uid));
@@ -183,7 +194,7 @@ test(`offline edits of contacts and events merge (seed ${SEED})`, async (t) => {
   await ana.pod.start();
   await spaceSettled('Family', ...pods);
 
-  const [times, ...independent] = all;
+  const [times, keptTimes, priority, place, ...independent] = all;
   const documents = await ana.documents();
   const of = ({ uid }) => documents.filter(({ fields }) => fields.uid === uid);
   for (const one of independent) {
@@ -194,7 +205,31 @@ test(`offline edits of contacts and events merge (seed ${SEED})`, async (t) => {
       check(one, text, of(one));
     });
   }
-  await t.test('start and end are the only conflict, and are restored together', async () => {
+  await t.test('two edits of a property without a field conflict, and the other can be restored', async () => {
+    const [{ path }] = of(priority);
+    const priorities = async (member) => (await member.dav(priority)).match(/^PRIORITY:\d/gm);
+    for (const member of [ana, ben]) assert.deepEqual(await priorities(member), ['PRIORITY:9']);
+    const [{ lost }] = (await ana.ask('conflict.list', { path })).documents;
+    assert.deepEqual(lost.map(({ field, value }) => [field, value]), [['editedPriority', '1']]);
+    await ana.ask('conflict.resolve', { path, take: lost[0].id });
+    assert.deepEqual(await priorities(ana), ['PRIORITY:1']);
+    assert.doesNotMatch((await ana.ask('data.get', { path })).document.fields.icalendar, /PRIORITY:9/);
+  });
+  await t.test('the coordinates of a losing location are not served', async () => {
+    assert.deepEqual((await ana.dav(place)).match(/^(LOCATION|GEO):.*/gm), ['LOCATION:Hill']);
+    await ana.ask('conflict.resolve', { path: of(place)[0].path });
+  });
+  await t.test('keeping the current start in the console also keeps the end', async () => {
+    const [{ path }] = of(keptTimes);
+    const backend = { call: (method, body) => ana.ask(method, body) };
+    const listed = async () => (await ana.ask('conflict.list', { path })).documents;
+    const conflict = { ...(await listed())[0], app: 'org.rhizome.pod' };
+    const start = (await readChoices(backend, conflict)).find(({ field }) => field === 'start');
+    await resolve(backend, conflict, start, 'current');
+    assert.deepEqual(await listed(), []);
+    assert.match(await ana.dav(keptTimes), EVENT_EDITS.lengthen.has);
+  });
+  await t.test('start and end are the only other conflict, and are restored together', async () => {
     assert.match(await ana.dav(times), EVENT_EDITS.lengthen.has);
     const { documents: contested } = await ana.ask('conflict.list');
     const listed = contested.map(({ path, lost }) => [path, lost.map(({ field }) => field)]);

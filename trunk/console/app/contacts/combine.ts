@@ -9,7 +9,10 @@ import { type EntryList, contactForm, entryText, parseBirthday } from './contact
 const ENTRY_LISTS: EntryList[] = ['phones', 'emails', 'urls', 'addresses'];
 
 /** Fields that describe the stored document, not the person. */
-const BOOKKEEPING = ['uid', 'href', 'original', 'davLayout', 'vcard', 'createdAt', 'modifiedAt'];
+const BOOKKEEPING = [
+  ...['uid', 'href', 'original', 'davLayout', 'vcard', 'createdAt', 'modifiedAt'],
+  ...['editedAnniversary', 'editedGender'],
+];
 
 const NOUNS = new Map([
   ['nameParts', 'name'],

@@ -43,7 +43,7 @@ pub(crate) fn restored(
     };
     let mut lines = parsed(fields.get(name).and_then(Field::as_text).unwrap_or_default());
     attached::resolve(&mut lines, fields);
-    settled(lines).into_iter().filter_map(restore).collect()
+    settled(lines, fields).into_iter().filter_map(restore).collect()
 }
 
 /// Stores lines in the field `name`. Their spelling does not count as a change for a later import.

@@ -98,8 +98,13 @@ fn pair_units(old: &[&[Line]], new: &[&[Line]], key: fn(&Line) -> String) -> Pai
     let mut pairs = vec![None; new.len()];
     let whole = |unit: &[Line]| Some(unit.iter().map(key).collect::<String>());
     pair_by(&mut pairs, old.len(), &|at| whole(old[at]), &|at| whole(new[at]));
+    // An alarm with another time is a new one, so that two devices that change it keep both times.
+    let trigger = |unit: &[Line]| Some(find(inner(unit)?, "TRIGGER")?.value.clone());
     for name in ["UID", "TRIGGER"] {
-        let id = |unit: &[Line]| Some(key(&unit[0]) + &find(inner(unit)?, name)?.value);
+        let id = |unit: &[Line]| {
+            let id = &find(inner(unit)?, name)?.value;
+            Some(key(&unit[0]) + id + &trigger(unit).unwrap_or_default())
+        };
         pair_by(&mut pairs, old.len(), &|at| id(old[at]), &|at| id(new[at]));
     }
     let name = |unit: &[Line]| (unit.len() == 1).then(|| unit[0].name.clone());

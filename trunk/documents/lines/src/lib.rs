@@ -21,6 +21,7 @@ pub mod reminders;
 mod revise;
 mod scrub;
 mod settle;
+mod single;
 mod upload;
 
 pub use convert::import_fields;
@@ -33,4 +34,5 @@ pub use mapping::{Mapping, Shape, mapped_fields};
 pub use revise::edited;
 pub use scrub::{removes_value, scrub, scrubbed_lines};
 pub use settle::settled;
+pub use single::EDITED_FIELDS;
 pub use upload::uploaded;

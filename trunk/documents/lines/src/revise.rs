@@ -2,12 +2,14 @@
 
 use rhizome_schema::{Fields, Timestamp, Value};
 
+use crate::convert::import_fields;
 use crate::kind::{FORMER_STARTS, Kind, TIME_FIELDS};
 use crate::line::{Line, parsed, stored};
 use crate::original::{self, LAYOUT, ORIGINAL};
 use crate::reminders::{self, REMINDERS};
 use crate::scrub::scrubbed_lines;
 use crate::settle::settled;
+use crate::single;
 
 /// How many moves of a series an offline edit of one occurrence can miss and still find its place.
 const FORMER_STARTS_MAX: usize = 4;
@@ -25,6 +27,8 @@ pub fn edited(
     now: Timestamp,
 ) -> Fields {
     let (name, mut next) = (kind.lines_field(), new.clone());
+    single::reconcile(kind, old, &mut next);
+    let new = &next.clone();
     let keeps = |field: &str| old.get(field) == new.get(field);
     let is_edited = old.keys().chain(new.keys()).any(|it| original::is_content(it) && !keeps(it));
     let has_own_upload = !keeps(ORIGINAL) && new.contains_key(ORIGINAL);
@@ -48,7 +52,10 @@ pub fn edited(
         || old.get(REMINDERS) != next.get(REMINDERS) && sets_reminders;
     if is_revised && let Some(Value::Text(text)) = next.get(name) {
         let (before, given) = (lines_of(kind, old), parsed(text));
-        let mut lines = if keeps(name) { settled(given.clone()) } else { given.clone() };
+        let mut lines = given.clone();
+        if keeps(name) {
+            lines = settled(lines, &import_fields(new));
+        }
         let dates = |lines: &[Line]| lines.iter().filter(|it| it.name == "EXDATE").count();
         let is_major = is_major || dates(&before) != dates(&lines);
         lines.retain(|line| keeps("allDay") || !line.name.ends_with("-ALLDAYEVENT"));

@@ -6,11 +6,11 @@ use rhizome_schema::{BLOB_KEY, Fields, Value};
 use crate::convert::import_fields;
 use crate::edit::apply_edits;
 use crate::field::{self, Field};
-use crate::group;
 use crate::kind::{ADDRESS, Kind};
 use crate::line::{Line, parsed, split_nested, stored};
 use crate::mapping::{self, Mapping, Shape, has_value};
 use crate::original::{self, LAYOUT, ORIGINAL};
+use crate::{group, single};
 
 /// Exceptions refer to the stored lines of their series, so these stay, like its times.
 const STRUCTURAL: [&str; 2] = ["UID", "RRULE"];
@@ -26,6 +26,7 @@ pub fn scrub(kind: Kind, fields: &mut Fields) {
         fields.insert(kind.lines_field().to_owned(), Value::Text(lines));
         fields.remove(LAYOUT);
     }
+    single::drop_outdated(kind, fields);
     if is_outdated {
         fields.remove(ORIGINAL);
     } else if let Some(upload) = original::rehashed(fields) {
@@ -46,6 +47,7 @@ pub fn scrubbed_lines(kind: Kind, before: Option<&Fields>, document: &Fields) ->
     let (fields, before) = (import_fields(document), before.map(import_fields));
     let given = split_nested(parsed(fields.get(kind.lines_field())?.as_text()?));
     let (mut own, mut nested) = given.clone();
+    single::drop_losers(&fields, &mut own);
     for &mapping in kind.mappings() {
         let (name, property, shape) = mapping;
         let new = fields.get(name);

@@ -3,7 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::field::Fields;
 use crate::line::{Groups, LABEL, Line, find, inner, split_nested, stored, units};
+use crate::single::drop_losers;
 
 /// Counters and times of which the greatest counts.
 const INCREASING: &str = "SEQUENCE LAST-MODIFIED REV X-MOZ-GENERATION X-MOZ-LASTACK ACKNOWLEDGED \
@@ -16,17 +18,35 @@ const SINGLE: &str = "VERSION PRODID UID N BDAY KIND GENDER SUMMARY LOCATION STA
 /// Outside an alarm, these remain from an edit of an alarm that another device removed.
 const OF_ALARMS: &str = "TRIGGER ACTION REPEAT ACKNOWLEDGED X-WR-ALARMUID";
 
+/// The components that the stored lines of an event are without.
+const WRAPPERS: [&str; 4] = ["VCALENDAR", "VEVENT", "VTODO", "VJOURNAL"];
+
+/// The coordinates of an event's location.
+const OF_LOCATION: [&str; 2] = ["GEO", "X-APPLE-STRUCTURED-LOCATION"];
+
 /// Their fields decide how often an entry occurs.
 const ENTRIES: &str = "TEL EMAIL URL ADR ATTENDEE ORGANIZER";
 
-/// The lines with each single property once, and with subcomponents last.
-pub fn settled(lines: Vec<Line>) -> Vec<Line> {
+/// The lines of a record with each single property once, and with subcomponents last.
+pub fn settled(mut lines: Vec<Line>, fields: &Fields) -> Vec<Line> {
+    // An app stored a whole file. An event inside an event would break its calendar's file.
+    lines.retain(|line| {
+        !is_one_of("BEGIN END", line) || !WRAPPERS.contains(&&*line.value.to_ascii_uppercase())
+    });
     let (mut own, nested) = split_nested(lines);
+    drop_losers(fields, &mut own);
     let has_end = find(&own, "DTEND").is_some();
     own.retain(|line| !(is_one_of(OF_ALARMS, line) || has_end && line.name == "DURATION"));
     // This would close the record early, and break the rest of its file.
     own.retain(|line| line.name != "END");
     separate_groups(&mut own);
+    // Two edits of the location each left a copy, and either may be that of the losing one.
+    for name in OF_LOCATION.into_iter().filter(|_| fields.contains_key("location")) {
+        let mut copies = own.iter().filter(|line| line.name == name);
+        if copies.next().is_some_and(|first| copies.any(|it| it.value != first.value)) {
+            own.retain(|line| line.name != name);
+        }
+    }
     let (mut lines, mut seen) = (deduplicated(&own), BTreeSet::new());
     for unit in units(&nested) {
         let unit = match inner(unit) {

@@ -13,7 +13,7 @@ use crate::mapping::{self, Mapping, Shape};
 use crate::revise::{as_set, items, lines_of, note_move, update_reminders};
 use crate::scrub::{is_retained, sorted, without_old_value};
 use crate::settle::settled;
-use crate::{attached, field, group, original};
+use crate::{attached, field, group, original, single};
 
 /// The record to store when a client replaces `old` with `new`.
 pub fn uploaded(kind: Kind, old: &Fields, mut new: Fields) -> Fields {
@@ -35,6 +35,7 @@ pub fn uploaded(kind: Kind, old: &Fields, mut new: Fields) -> Fields {
             new.entry(name.clone()).or_insert_with(|| Value::Array(Vec::new()));
         }
     }
+    single::reconcile(kind, old, &mut new);
     if kind == Kind::Event {
         update_reminders(old, &mut new, false);
         note_move(old, &mut new);
@@ -76,7 +77,7 @@ fn reduced(
         [old, new].iter().all(|fields| fields.get(it.0).is_none_or(|it| it.get(BLOB_KEY).is_none()))
     };
     let mappings = Vec::from_iter(kind.mappings().iter().copied().filter(is_inline));
-    let mut served = settled(before.to_vec());
+    let mut served = settled(before.to_vec(), old);
     apply_edits(&mappings, old, &mut served);
     group::apply_edits(old, &mut served);
     keep_groups(&served, &mut lines);

@@ -117,6 +117,13 @@ impl Series {
         self.before.start != self.after.start || self.before.notation != self.after.notation
     }
 
+    /// Whether a device wrote an exception before the series became all-day, or stopped being so.
+    /// Most programs do not match a date with a time.
+    pub(super) fn has_changed_type(&self, exception: &Line) -> bool {
+        !self.former_starts.is_empty()
+            && exception.value.contains('T') == (self.after.notation == Notation::Date)
+    }
+
     /// The day that an exception of an all-day series names, whatever its zone.
     pub(super) fn stated_day(&self, line: &Line, zones: &Zones) -> Option<DateTime> {
         self.before.read(line, zones).filter(|_| self.before.notation == Notation::Date)
@@ -136,6 +143,7 @@ impl Series {
                 self.before.read(&one, zones).and_then(|utc| self.reattached(utc, zones)).is_some()
             };
             let moves = match line.name.as_str() {
+                "EXDATE" if self.has_changed_type(&line) => true,
                 "EXDATE" => self.has_moved() || line.value.split(',').any(is_detached),
                 name => name == "RDATE" && self.has_moved(),
             };

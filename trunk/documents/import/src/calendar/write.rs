@@ -158,7 +158,9 @@ impl CalendarWriter {
         let (zones, mut line) = (&self.zones, one.line.clone());
         let stored = Moment::parse(&line).and_then(|moment| zones.utc(&moment)).map(to_utc);
         let is_edited = stored != Some(one.time);
-        let is_detached = |series: &Series| series.reattached(one.time, zones).is_some();
+        let is_detached = |series: &Series| {
+            series.has_changed_type(&one.line) || series.reattached(one.time, zones).is_some()
+        };
         match self.series.get(&one.uid) {
             Some(series) if is_edited || series.has_moved() || is_detached(series) => {
                 let is_final =

@@ -116,6 +116,11 @@ fn merged_lines_are_written_as_a_valid_record() {
     let text = written(&event("SUMMARY:a"), &json!({"icalendar": lines}));
     assert!(text.contains("BEGIN:VEVENT\nSEQUENCE:10\nCLASS:PUBLIC\nSUMMARY:a\n"), "{text}");
 
+    let lines = "BEGIN:VCALENDAR\nBEGIN:VEVENT\nX-A:1\nEND:VEVENT\nEND:VCALENDAR\n";
+    let text = written(&event("SUMMARY:a"), &json!({"icalendar": lines}));
+    assert!(text.contains("BEGIN:VEVENT\nX-A:1\nSUMMARY:a\n"), "{text}");
+    assert_eq!(text.matches("BEGIN:").count(), 2, "{text}");
+
     let lines = "item1.X-ABDATE:2001-01-01\nitem1.X-ABLabel:A\nitem1.X-ABDATE:2002-02-02\n\
         item1.X-ABLabel:B\n";
     let text = vcard_text(&edited(&Fields::new(), &json!({"vcard": lines})), &|_| None).unwrap();

@@ -94,3 +94,27 @@ fn an_upload_changes_no_line_that_it_only_moves_respells_or_echoes() {
     let next = uploaded(Kind::Contact, &old, new);
     assert_eq!(lines(Kind::Contact, &next), text.replacen('|', "|X-NEW:1|", 1));
 }
+
+#[test]
+fn a_single_property_without_a_field_records_its_edits_and_follows_a_resolved_conflict() {
+    let now = "2027-02-03T04:05:06Z".parse().unwrap();
+    let event = |(text, priority): (&str, &str)| {
+        let field = format!(r#""editedPriority": "{priority}""#);
+        record(Kind::Event, text, if priority.is_empty() { "" } else { &field })
+    };
+    let both = "PRIORITY:1|PRIORITY:9|";
+    for (old, new, expected) in [
+        (("PRIORITY:5|", ""), ("PRIORITY:1|", ""), ("PRIORITY:1|", "1")),
+        (("PRIORITY:5|", ""), ("PRIORITY:5|X-A:1|", ""), ("PRIORITY:5|X-A:1|", "")),
+        (("PRIORITY:1|", "1"), ("X-A:1|", "1"), ("X-A:1|", "")),
+        (("PRIORITY:1|", "1"), (both, "1"), (both, "")),
+        ((both, "9"), (both, "9"), ("PRIORITY:9|", "9")),
+        ((both, "9"), (both, "1"), ("PRIORITY:1|", "1")),
+        (("PRIORITY:9|", "9"), ("PRIORITY:9|", "1"), ("PRIORITY:1|", "1")),
+        // An earlier release changed the line.
+        (("PRIORITY:5|", "1"), ("PRIORITY:5|", "1"), ("PRIORITY:5|", "")),
+    ] {
+        let next = edited(Kind::Event, &event(old), &event(new), false, now);
+        assert_eq!(next, event(expected), "{old:?} to {new:?}");
+    }
+}
