@@ -22,6 +22,7 @@ const TARGETS: &[(&str, Run)] = &[
     ("document", document::run),
     ("link", link::run),
     ("dav", crate::dav::run),
+    ("mcp", crate::mcp::run),
     ("social", crate::social::run),
     ("search", crate::search::run),
 ];
@@ -89,6 +90,7 @@ const STORED: &[(&str, &str, u32)] = &[
     ("dav", "tests/fuzz/corpus/dav/addressbook-query", 3),
     ("dav", "tests/fuzz/corpus/dav/proppatch", 2),
     ("dav", "tests/fuzz/corpus/dav/sync", 2),
+    ("mcp", "tests/fuzz/corpus/mcp/batch-and-rules", 3),
     ("social", "tests/fuzz/corpus/social/rfc9421", 1),
     ("social", "tests/fuzz/corpus/social/cavage", 1),
     ("social", "tests/fuzz/corpus/social/actor", 2),

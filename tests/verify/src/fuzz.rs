@@ -28,6 +28,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("ipfs", &["root/ipfs"]),
     ("search", &[]),
     ("dav", &[]),
+    ("mcp", &[]),
     ("social", &["trunk/fediverse/posting"]),
 ];
 
@@ -78,6 +79,7 @@ const WATCHED: &[&str] = &[
     "rhizome-lens",
     "rhizome-log",
     "rhizome-mastodon",
+    "rhizome-mcp",
     "rhizome-net",
     "rhizome-posting",
     "rhizome-raft",

@@ -5,7 +5,7 @@
 
 mod contact;
 mod event;
-mod rule;
+pub(crate) mod rule;
 
 use crate::series::Changes;
 use rhizome_api::{ApiError, Problem};
@@ -31,6 +31,10 @@ pub(crate) const CHECKED_TEXTS: [(&str, &str); 11] = [
     ("bookmarks", "url"),
 ];
 
+/// The stored lines of a record are only those inside it.
+const FILE_STARTS: [&str; 5] =
+    ["BEGIN:VCARD", "BEGIN:VCALENDAR", "BEGIN:VEVENT", "BEGIN:VTODO", "BEGIN:VJOURNAL"];
+
 /// A write, with the document before and after it.
 pub(crate) struct Edit<'a> {
     before: Option<&'a Fields>,
@@ -52,6 +56,12 @@ impl<'a> Edit<'a> {
         for name in ["uid", "url"].into_iter().filter(|name| edit.changes(name)) {
             if edit.text(name).is_some_and(|it| it.contains(char::is_control)) {
                 return Err(invalid(format!("`{name}` must be one line")));
+            }
+        }
+        for name in ["vcard", "icalendar"].into_iter().filter(|name| edit.changes(name)) {
+            let lines = edit.text(name).unwrap_or_default().to_ascii_uppercase();
+            if lines.lines().any(|line| FILE_STARTS.contains(&line.trim())) {
+                return Err(invalid(format!("`{name}` cannot hold a file; set the other fields")));
             }
         }
         match collection {

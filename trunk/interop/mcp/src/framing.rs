@@ -81,6 +81,11 @@ impl Framing {
         self.finished()
     }
 
+    /// Whether every batch is answered.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.batches.is_empty()
+    }
+
     /// The batch that waited for `id`. It no longer does.
     fn batch_of(&mut self, id: &Value) -> Option<&mut Batch> {
         let batch = self.batches.iter_mut().find(|it| it.waiting.contains(id))?;

@@ -9,6 +9,7 @@ mod complete;
 mod connection;
 mod field_types;
 mod framing;
+mod fuzz;
 mod output;
 mod phones;
 mod picture;
@@ -19,6 +20,7 @@ mod stdio;
 mod tools;
 mod zone;
 
+pub use fuzz::fuzz_lines;
 pub use server::serve;
 
 use futures_util::future::BoxFuture;

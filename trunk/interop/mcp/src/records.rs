@@ -3,7 +3,7 @@
 //! A DAV client or an earlier release can leave them in the stored lines and in the upload.
 
 use rhizome_lines::original::{LAYOUT, ORIGINAL, upload};
-use rhizome_lines::{Kind, scrubbed_lines};
+use rhizome_lines::{EDITED_FIELDS, Kind, scrubbed_lines};
 use rhizome_schema::json::fields_from_tree;
 use serde_json::Value;
 
@@ -11,7 +11,7 @@ use serde_json::Value;
 pub(crate) fn hide_removed(path: &str, json: &mut Value) {
     let Some(kind) = kind(path) else { return };
     let (parsed, Value::Object(shown)) = (fields_from_tree(json), json) else { return };
-    shown.remove(LAYOUT);
+    shown.retain(|name, _| name != LAYOUT && EDITED_FIELDS.iter().all(|it| it.1 != name));
     let Ok(fields) = parsed else {
         shown.retain(|name, _| name != ORIGINAL && name != kind.lines_field());
         return;

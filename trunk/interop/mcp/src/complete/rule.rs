@@ -23,14 +23,14 @@ const LISTS: [(&str, RangeInclusive<i32>); 8] = [
 ];
 
 /// How the event states its times, which `UNTIL` must follow.
-pub(super) enum Clock {
+pub(crate) enum Clock {
     Date,
     Floating,
     Zoned(TimeZone),
 }
 
 /// The rule in its standard notation, or what is wrong with it. `start` is in microseconds.
-pub(super) fn normalized(rule: &str, clock: &Clock, start: i64) -> Result<String, String> {
+pub(crate) fn normalized(rule: &str, clock: &Clock, start: i64) -> Result<String, String> {
     let rule = rule.to_uppercase().replace(' ', "");
     let rule = rule.strip_prefix("RRULE:").unwrap_or(&rule);
     let mut parts = Vec::<(&str, &str)>::new();

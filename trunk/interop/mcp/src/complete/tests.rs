@@ -91,6 +91,8 @@ fn a_refusal_names_the_field() {
         ("contacts", &contact, "addresses", json!([{ "city": "Oslo", "zip": "0150" }])),
         ("contacts", &contact, "birthday", json!("1990-02-30")),
         ("contacts", &contact, "nameParts", json!({ "last": "Lee" })),
+        ("events", &event, "icalendar", json!("BEGIN:VEVENT\nSUMMARY:a\nEND:VEVENT")),
+        ("contacts", &contact, "vcard", json!("begin:vcard\r\nFN:a\r\nend:vcard")),
         ("contacts", &contact, "name", deletion()),
         ("bookmarks", &json!({ "url": "https://example.org" }), "url", json!("")),
     ] {
