@@ -33,6 +33,7 @@ export const CLAIMS = {
   confined: { says: 'a receive-only directory spreads no write', check: onEachArea('escaped') },
   renamed: { says: 'a new name reaches every computer', check: notRenamed, isEventual: true },
   stays: { says: 'a deleted folder leaves the lists, and no file leaves a disk', check: notKept },
+  trashed: { says: 'deleting a calendar loses no event', check: notServed, isEventual: true },
   newest: { says: 'no older text displaces a newer one', check: onEachArea('displaced') },
   deleted: { says: 'deleted and replaced text stays gone', check: onEachArea('returned') },
   complete: { says: 'a backup, pin or export that exits with 0 has everything', check: omitted },
@@ -136,6 +137,12 @@ async function notKept(_, { area, trees }) {
     if (folders.some(isIt) || !deleted.some(isIt)) problems.push(`${pod.role} lists it wrongly`);
   }
   return problems;
+}
+
+/** `titles` returns the titles of the events that a pod serves, in order. */
+async function notServed(_, { pods, titles, expected }) {
+  const served = await Promise.all(pods.map(async (pod) => `${pod.role} serves ${await titles(pod)}`));
+  return served.filter((it, at) => it !== `${pods[at].role} serves ${expected}`);
 }
 
 /** The pod that saved a file reports it. */

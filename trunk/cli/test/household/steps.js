@@ -7,6 +7,7 @@
 import { rmSync } from 'node:fs';
 import { TIMEOUT_MS } from '../../../console/test/pod.js';
 import { AREAS, SPACE, choose, directory, isSelected, readArea, readDirectory } from './areas.js';
+import { deleteCalendar } from './calendars.js';
 import { verify } from './claims.js';
 import { attempt, isSaved, run, scan } from './commands.js';
 import { copy } from './copies.js';
@@ -29,6 +30,7 @@ export const STEPS = {
   renameDirectory: { weight: 2, args: ['pod', 'folder'], worksOffline: true, run: renameInner },
   renameFolder: { weight: 1, args: ['pod', 'folder'], run: renameFolder },
   deleteFolder: { weight: 1, args: ['pod', 'folder'], run: deleteFolder },
+  deleteCalendar: { weight: 1, args: ['ana'], run: deleteCalendar },
   attach: { weight: 1, args: ['ana'], run: attachOne },
   delete: { weight: 3, args: FILE, worksOffline: true, run: deleteOne },
   undelete: { weight: 2, args: FILE, run: undelete },
