@@ -3,6 +3,7 @@
 mod clients;
 mod devices;
 mod imports;
+mod mixed;
 mod protocol;
 mod quirks;
 mod released;

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The absolute path of the release's binary. `cargo verify mixed` builds it and sets this.
-const VARIABLE: &str = "RHIZOME_RELEASE_PROGRAM";
+pub const VARIABLE: &str = "RHIZOME_RELEASE_PROGRAM";
 
 /// The pods that run the release. `owner` and `phone` are Ana's devices, and `member` is Ben's.
 const MIXTURES: &[&[&str]] = &[
