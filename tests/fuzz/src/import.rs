@@ -24,7 +24,21 @@ pub fn run(bytes: &[u8]) -> u32 {
         let workbook = with_sheet(bytes).expect("the sample is a zip file");
         import(&MemorySource::new().with("a.xlsx", workbook), Importer::Csv);
     }
+    photos(bytes);
     formats
+}
+
+/// Uses the bytes as a photo, as a sidecar and as a name. Every file must be counted once.
+fn photos(bytes: &[u8]) {
+    let name = String::from_utf8_lossy(&bytes[..bytes.len().min(64)]).replace('/', "-");
+    let mut source = MemorySource::new();
+    for name in ["a.jpg", "a.jpg.json", "metadata.json", &name] {
+        source = source.with(&format!("Takeout/Google Photos/Trip/{name}"), bytes);
+    }
+    let scans = rhizome_takeout::scan(&source, &mut |_| ControlFlow::Continue(()));
+    let rhizome_takeout::Scan { items, report, .. } = &scans.expect("a few files")[0];
+    let listed = (items.len() + report.skipped.len() + report.failed.len()) as u64;
+    assert_eq!(report.found, listed + report.duplicates + report.metadata);
 }
 
 /// Returns whether there were items.

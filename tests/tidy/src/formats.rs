@@ -121,6 +121,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("folder-directory.md", "trunk/folders/directory/fixtures/id-v1.txt"),
     ("folder-directory.md", "trunk/folders/directory/fixtures/paths-v1.bin"),
     ("frame.md", "root/net/fixtures/frames-v1.bin"),
+    ("photos.md", "trunk/interop/takeout/fixtures/photos-v1.jsonl"),
     ("host-backup.md", "trunk/hosting/admin/fixtures/host-backup-v1.json"),
     ("host-backup.md", "trunk/hosting/admin/fixtures/host-backup-v2.json"),
     ("host-backup.md", "trunk/hosting/admin/fixtures/catalog-v1.json"),

@@ -200,10 +200,17 @@ pub const TABLE: &[Row] = &[
             "trunk/daemon/node",
         ],
     ),
+    pure(
+        "trunk/interop/takeout",
+        &["trunk/documents/schema", "trunk/documents/files", "trunk/documents/import"],
+    ),
     io(
         "trunk/interop/importing",
         &[
             "root/identity",
+            "root/replica",
+            "trunk/documents/handlers",
+            "trunk/interop/takeout",
             "trunk/documents/schema",
             "trunk/documents/doc",
             "trunk/documents/files",
@@ -450,6 +457,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/interop/export",
         &[
+            "trunk/interop/takeout",
             "trunk/documents/schema",
             "trunk/documents/files",
             "trunk/documents/import",

@@ -89,6 +89,7 @@ const WATCHED: &[&str] = &[
     "rhizome-signup",
     "rhizome-site",
     "rhizome-space",
+    "rhizome-takeout",
     "serde_ipld_dagcbor",
     "unsigned-varint",
 ];

@@ -34,6 +34,7 @@ pub const PURE: &[&str] = &[
     "rhizome-activity",
     "rhizome-reduce",
     "rhizome-handlers",
+    "rhizome-takeout",
 ];
 
 /// The replica for JavaScript, which is made of them.

@@ -73,6 +73,7 @@ mod slow_line;
 mod spaces;
 mod stolen;
 mod support;
+mod takeout;
 mod transact;
 mod undelete;
 mod verify;

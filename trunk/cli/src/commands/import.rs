@@ -6,7 +6,7 @@ use crate::{prompt, render};
 use clap::{Args, Subcommand};
 use rhizome_api::import::{
     ApplyAnswer, ApplyEvent, ApplyRequest, ColumnType, DateOrder, ImportKind, ImportOptions,
-    PlanRequest, RunRequest, UndoRequest,
+    PlanRequest, RunRequest, TakeoutFolder, UndoRequest,
 };
 use rhizome_api::{
     ApiError, Empty, Exit, ImportApply, ImportList, ImportPlan, ImportPreview, ImportRun,
@@ -29,7 +29,7 @@ pub(crate) const EXAMPLES: &str = "Examples:
 #[derive(Debug, Subcommand)]
 pub(crate) enum ImportCommand {
     /// Detect the format and import it.
-    Auto(TableArgs),
+    Auto(AutoArgs),
     /// A folder or archive of Markdown or plain text notes.
     Markdown(SourceArgs),
     /// Google Keep notes from Google Takeout.
@@ -56,9 +56,9 @@ pub(crate) enum ImportCommand {
     Mastodon(SourceArgs),
     /// Posts in a Twitter (X) archive.
     Twitter(SourceArgs),
-    /// Google Takeout: Keep, contacts, calendars, bookmarks and mail.
-    Takeout(SourceArgs),
-    /// Undo an import. Documents edited since then are kept.
+    /// Google Takeout: photos, Drive, Keep, contacts, calendars, bookmarks and mail.
+    Takeout(TakeoutArgs),
+    /// Undo an import. Documents and files edited since then are kept.
     Undo(UndoArgs),
     /// List past imports.
     List,
@@ -115,6 +115,53 @@ pub(crate) struct TableArgs {
     column_type: Vec<(String, ColumnType)>,
 }
 
+/// Flags of `import auto`.
+#[derive(Args, Debug)]
+pub(crate) struct AutoArgs {
+    #[command(flatten)]
+    table: TableArgs,
+    #[command(flatten)]
+    folders: FolderArgs,
+}
+
+/// Flags of `import takeout`.
+#[derive(Args, Debug)]
+pub(crate) struct TakeoutArgs {
+    #[command(flatten)]
+    source: SourceArgs,
+    #[command(flatten)]
+    folders: FolderArgs,
+}
+
+#[derive(Args, Debug)]
+struct FolderArgs {
+    /// Synced folder for a Takeout's photos [default: Photos].
+    #[arg(long, value_name = "NAME")]
+    photos_folder: Option<String>,
+    /// Synced folder for a Takeout's Drive files [default: Drive].
+    #[arg(long, value_name = "NAME")]
+    drive_folder: Option<String>,
+}
+
+impl TableArgs {
+    fn options(&self) -> ImportOptions {
+        ImportOptions {
+            header_row: self.header_row.or(self.no_header.then_some(0)),
+            separator: self.separator.clone(),
+            column_types: self.column_type.iter().cloned().collect(),
+            id_column: self.rows.id_column.clone(),
+            ..ImportOptions::default()
+        }
+    }
+}
+
+impl FolderArgs {
+    fn add_to(&self, options: ImportOptions) -> ImportOptions {
+        let (photos_folder, drive_folder) = (self.photos_folder.clone(), self.drive_folder.clone());
+        ImportOptions { photos_folder, drive_folder, ..options }
+    }
+}
+
 fn variant<T: DeserializeOwned>(name: &str) -> Result<T, String> {
     serde_json::from_value(name.to_lowercase().into()).map_err(|error| error.to_string())
 }
@@ -147,7 +194,7 @@ impl ImportCommand {
 
     const fn source(&self) -> Option<(ImportKind, &SourceArgs)> {
         Some(match self {
-            Self::Auto(args) => (ImportKind::Auto, &args.rows.source),
+            Self::Auto(args) => (ImportKind::Auto, &args.table.rows.source),
             Self::Markdown(args) => (ImportKind::Markdown, args),
             Self::Keep(args) => (ImportKind::Keep, args),
             Self::Csv(args) => (ImportKind::Csv, &args.rows.source),
@@ -161,7 +208,7 @@ impl ImportCommand {
             Self::Mbox(args) => (ImportKind::Mbox, args),
             Self::Mastodon(args) => (ImportKind::Mastodon, args),
             Self::Twitter(args) => (ImportKind::Twitter, args),
-            Self::Takeout(args) => (ImportKind::Takeout, args),
+            Self::Takeout(args) => (ImportKind::Takeout, &args.source),
             Self::Undo(_) | Self::List => return None,
         })
     }
@@ -169,13 +216,9 @@ impl ImportCommand {
     /// The options that only some verbs have.
     fn options(&self) -> ImportOptions {
         match self {
-            Self::Auto(args) | Self::Csv(args) => ImportOptions {
-                header_row: args.header_row.or(args.no_header.then_some(0)),
-                separator: args.separator.clone(),
-                column_types: args.column_type.iter().cloned().collect(),
-                id_column: args.rows.id_column.clone(),
-                ..ImportOptions::default()
-            },
+            Self::Auto(args) => args.folders.add_to(args.table.options()),
+            Self::Takeout(args) => args.folders.add_to(ImportOptions::default()),
+            Self::Csv(args) => args.options(),
             Self::Json(args) => {
                 ImportOptions { id_column: args.id_column.clone(), ..ImportOptions::default() }
             }
@@ -230,8 +273,14 @@ async fn bring(
     }
     let list = format!("rhizome data ls {}", word(&answer.collection));
     let undo = format!("rhizome import undo {}", word(&answer.batch));
+    let folders = answer.takeout.iter().flat_map(|it| it.photos.iter().chain(&it.drive));
+    let join = |it: &TakeoutFolder| format!("rhizome folder add DIR --name {}", word(&it.folder));
+    let joins = Vec::from_iter(folders.filter(|it| it.stored > 0).map(join));
+    let mut steps = Vec::from_iter(joins.iter().map(|it| (&**it, "sync the files to a directory")));
+    steps.extend(steps.is_empty().then_some((&*list, "list the documents")));
+    steps.push((&*undo, "undo this import"));
     if answer.imported + answer.updated > 0 {
-        context.next_steps(&[(&list, "list the documents"), (&undo, "undo this import")]);
+        context.next_steps(&steps);
     }
     Ok(if answer.failed.is_empty() && answer.other_kind.is_none() {
         Exit::Ok

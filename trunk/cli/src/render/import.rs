@@ -5,7 +5,7 @@ use crate::look::{Look, Tone};
 use crate::render::done;
 use crate::table::Table;
 use rhizome_api::import::{
-    ApplyAnswer, ImportKind, Item, ListAnswer, Loss, PlanAnswer, UndoAnswer,
+    ApplyAnswer, ImportKind, Item, ListAnswer, Loss, PlanAnswer, TakeoutReport, UndoAnswer,
 };
 use rhizome_api::word;
 
@@ -16,14 +16,18 @@ const ITEMS_SHOWN: usize = 20;
 pub(crate) fn plan(plan: &PlanAnswer, look: &Look) -> String {
     let (new, updated) = (count(plan.new), count(plan.updated));
     let attachments = counted(plan.attachments, "attachment", "attachments");
+    let target = match plan.takeout {
+        Some(_) => String::new(),
+        None => format!(" → {}", clean_line(&plan.collection)),
+    };
     let (mut out, failed) = source_failure(&plan.failed, look);
     out += &format!(
-        "{} → {}: {new} new, {updated} changed, {} already there, {attachments}, {}\n",
+        "{}{target}: {new} new, {updated} changed, {} already there, {attachments}, {}\n",
         clean_line(&plan.path),
-        clean_line(&plan.collection),
         count(plan.unchanged),
         bytes(plan.bytes),
     );
+    out += &takeout(plan.takeout.as_ref());
     for sample in &plan.sample {
         let (path, source) = (clean_line(&sample.path), clean_line(&sample.source));
         let fields = clean_json(&sample.fields.to_string());
@@ -34,6 +38,38 @@ pub(crate) fn plan(plan: &PlanAnswer, look: &Look) -> String {
     let unlisted = plan.unlisted.unwrap_or_default();
     out += &items("would be skipped", &plan.skipped, unlisted.skipped, look);
     out + &items("cannot be read", failed, unlisted.failed, look)
+}
+
+/// Accounts for every photo and Drive file of a Takeout.
+fn takeout(report: Option<&TakeoutReport>) -> String {
+    let Some(report) = report else { return String::new() };
+    let mut out = String::new();
+    if let [first, .., last] = &report.archives[..] {
+        let (first, last) = (clean_line(first), clean_line(last));
+        out += &format!("Read {} archives, {first} to {last}\n", report.archives.len());
+    }
+    for (product, files) in [("Photos", &report.photos), ("Drive", &report.drive)] {
+        let Some(files) = files else { continue };
+        let list = |counts: &[(u64, &str, &str)]| {
+            let shown = counts.iter().filter(|it| it.0 > 0).map(|it| counted(it.0, it.1, it.2));
+            shown.collect::<Vec<_>>().join(", ")
+        };
+        let fates = list(&[
+            (files.stored, "new", "new"),
+            (files.moved, "moved", "moved"),
+            (files.unchanged, "already there", "already there"),
+            (files.duplicates, "duplicate", "duplicates"),
+            (files.metadata, "metadata file", "metadata files"),
+            (files.skipped, "skipped", "skipped"),
+            (files.failed, "failed", "failed"),
+        ]);
+        let more =
+            list(&[(files.albums, "album", "albums"), (files.undated, "undated", "undated")]);
+        let (folder, found) = (clean_line(&files.folder), counted(files.found, "file", "files"));
+        let separator = if more.is_empty() { "" } else { "; " };
+        out += &format!("Google {product} → folder {folder}: {found}: {fates}{separator}{more}\n");
+    }
+    out
 }
 
 /// Splits off the line for a failure of the whole source, which comes first and has no path.
@@ -111,11 +147,15 @@ pub(crate) fn report(answer: &ApplyAnswer, path: &str, look: &Look) -> String {
     );
     let headline = match answer.imported + answer.updated + answer.unchanged {
         0 => format!("{} {summary}\n", look.paint(Tone::Attention, "Nothing imported:")),
+        _ if answer.takeout.is_some() && !answer.failed.is_empty() => {
+            format!("{} {summary}\n", look.paint(Tone::Attention, "Incomplete:"))
+        }
         _ => done(&summary, look),
     };
     let (warning, failed) = source_failure(&answer.failed, look);
     warning
         + &headline
+        + &takeout(answer.takeout.as_ref())
         + &super::data::mended(answer.mended, look)
         + &rest(answer.gone, answer.other_kind, path, look)
         + &losses(&answer.losses, look)
@@ -137,7 +177,10 @@ pub(crate) fn to_undo(answer: &UndoAnswer, look: &Look) -> String {
 }
 
 fn undoing(answer: &UndoAnswer) -> String {
-    let removed = counted(answer.removed, "document", "documents");
+    let mut removed = counted(answer.removed, "document", "documents");
+    if answer.files_removed > 0 {
+        removed += &format!(" and {}", counted(answer.files_removed, "file", "files"));
+    }
     match answer.restored {
         0 => format!("{removed} removed"),
         restored => format!("{removed} removed, {} restored", count(restored)),

@@ -126,6 +126,7 @@ async function upload(modal, transfer, files) {
 /** @type {(context: Context, modal: Dialog, request: Api['ImportRunRequest'], plan: Api['ImportPlanAnswer']) => Node} */
 function preview({ backend, monitor }, modal, request, plan) {
   const total = plan.new + plan.updated;
+  const noun = plan.takeout ? 'item' : 'document';
   const summary = [
     ...sourceFailures(plan),
     stats({
@@ -135,7 +136,8 @@ function preview({ backend, monitor }, modal, request, plan) {
       Attachments: plan.attachments,
       Size: size(plan.bytes),
     }),
-    total > 0 &&
+    ...takeoutLines(plan),
+    plan.sample.length > 0 &&
       h(
         'div.card',
         plan.sample.slice(0, 3).map((one) => sampleRow(plan.kind, one)),
@@ -154,7 +156,7 @@ function preview({ backend, monitor }, modal, request, plan) {
     );
   }
   const extra = button('Cancel', modal.close, { kind: 'quiet' });
-  return form({ submit: `Import ${count(total, 'document')}`, extra }, summary, async (report) => {
+  return form({ submit: `Import ${count(total, noun)}`, extra }, summary, async (report) => {
     const result = await backend.call(
       'import.run',
       request,
@@ -168,18 +170,19 @@ function preview({ backend, monitor }, modal, request, plan) {
           ),
       },
     );
-    const { collection } = result;
-    const screen = SCREENS.get(collection);
+    const collection = result.takeout ? 'Files' : result.collection;
+    const screen = result.takeout ? 'files' : SCREENS.get(collection);
     const target = screen ? href(screen) : href('data', { app: OWN_APP, collection });
     await monitor.refresh();
     modal.finish(
       ...sourceFailures(result),
       notice(
         result.failed.length > 0 ? 'warn' : 'good',
-        `Imported ${count(result.imported + result.updated, 'document')}. Open `,
+        `Imported ${count(result.imported + result.updated, noun)}. Open `,
         h('a', { href: target, onclick: modal.close }, collection),
         '.',
       ),
+      ...takeoutLines(result),
       problems(result),
     );
   });
@@ -196,7 +199,30 @@ function sampleRow(kind, { path, source, fields }) {
 }
 
 /**
- * A failure without a path concerns the whole source, such as the photos of a Takeout.
+ * Accounts for the photos and Drive files of a Takeout.
+ * @param {Api['ImportPlanAnswer'] | Api['ImportApplyAnswer']} report
+ */
+function takeoutLines({ takeout }) {
+  const products = Object.entries({ 'Google Photos': takeout?.photos, 'Google Drive': takeout?.drive });
+  return products.flatMap(([product, files]) => {
+    if (!files) return [];
+    const counts = Object.entries({
+      new: files.stored,
+      moved: files.moved,
+      'already here': files.unchanged,
+      duplicated: files.duplicates,
+      'with dates and captions': files.metadata,
+      skipped: files.skipped,
+      'not imported': files.failed,
+    });
+    const fates = counts.filter(([, number]) => number > 0).map(([fate, number]) => `${number} ${fate}`);
+    const text = `${product} has ${count(files.found, 'file')} for the folder ${files.folder}: ${fates.join(', ')}.`;
+    return [notice(files.failed > 0 ? 'warn' : 'plain', text)];
+  });
+}
+
+/**
+ * A failure without a path concerns the whole source, such as a missing archive of a Takeout.
  * @param {Api['ImportPlanAnswer'] | Api['ImportApplyAnswer']} report
  */
 const sourceFailures = ({ failed }) => warningNotices(failed.filter(({ path }) => !path).map(({ reason }) => reason));

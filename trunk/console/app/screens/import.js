@@ -65,6 +65,7 @@ function batchRow({ backend, monitor }, batch) {
       h(
         'p',
         `This deletes ${count(plan.removed, 'document')}`,
+        plan.files_removed ? `, moves ${count(plan.files_removed, 'file')} to the trash` : '',
         plan.restored > 0 && ` and restores the earlier content of ${plan.restored}`,
         '.',
       ),

@@ -37,7 +37,7 @@ pub enum ImportKind {
     Mastodon,
     /// Posts in a Twitter (X) archive.
     Twitter,
-    /// Google Takeout: Keep, contacts, calendars, bookmarks and mail.
+    /// Google Takeout: photos, Drive, Keep, contacts, calendars, bookmarks and mail.
     Takeout,
     /// Detect the format. The plan and the batch name the detected kind.
     Auto,
@@ -107,6 +107,12 @@ pub struct ImportOptions {
     /// The column or JSON field that identifies rows.
     #[serde(default)]
     pub id_column: Option<String>,
+    /// The synced folder for a Takeout's photos. Defaults to `Photos`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub photos_folder: Option<String>,
+    /// The synced folder for a Takeout's Drive files. Defaults to `Drive`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drive_folder: Option<String>,
 }
 
 /// The type of a table column.
@@ -186,6 +192,49 @@ pub struct PlanAnswer {
     /// The detected format, if nothing in the source has the requested one.
     #[serde(default)]
     pub other_kind: Option<ImportKind>,
+    /// A Takeout's photos and Drive files. The counts above include them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub takeout: Option<TakeoutReport>,
+}
+
+/// The photos and Drive files of a Takeout.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct TakeoutReport {
+    /// The names of the archives that were read together.
+    pub archives: Vec<String>,
+    /// Google Photos, if the source has it.
+    #[serde(default)]
+    pub photos: Option<TakeoutFolder>,
+    /// Google Drive, if the source has it.
+    #[serde(default)]
+    pub drive: Option<TakeoutFolder>,
+}
+
+/// Accounts for every file of one Google product: `found` is the sum of the next seven counts.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct TakeoutFolder {
+    /// The name of the synced folder.
+    pub folder: String,
+    /// Number of files in the source.
+    pub found: u64,
+    /// Number of new files.
+    pub stored: u64,
+    /// Number of earlier undated photos that moved to their month.
+    pub moved: u64,
+    /// Number of files that the folder already had.
+    pub unchanged: u64,
+    /// Number of further copies in the source, such as those in albums.
+    pub duplicates: u64,
+    /// Number of JSON files that describe a photo or an album.
+    pub metadata: u64,
+    /// Number of system files and other JSON files. They are listed in `skipped`.
+    pub skipped: u64,
+    /// Number of files that were not imported. They are listed in `failed`.
+    pub failed: u64,
+    /// Number of distinct photos without a capture date.
+    pub undated: u64,
+    /// Number of albums in the source.
+    pub albums: u64,
 }
 
 /// Counts of items beyond the limit of 1,000 per list.
@@ -322,6 +371,9 @@ pub struct ApplyAnswer {
     /// Missing attachments restored from the source files, if any were missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mended: Option<MendAnswer>,
+    /// A Takeout's photos and Drive files. The counts above include them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub takeout: Option<TakeoutReport>,
 }
 
 /// Undoes an import.
@@ -348,6 +400,9 @@ pub struct UndoAnswer {
     /// How many more were kept than are listed.
     #[serde(default, skip_serializing_if = "crate::log::is_zero")]
     pub kept_unlisted: u64,
+    /// Number of files moved to the trash of their synced folder.
+    #[serde(default, skip_serializing_if = "crate::log::is_zero")]
+    pub files_removed: u64,
 }
 
 /// The imports so far.

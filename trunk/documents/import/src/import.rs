@@ -3,7 +3,6 @@
 use encoding_rs::Encoding;
 
 use crate::csv_table::{self, Table};
-use crate::detect::candidates;
 use crate::field::{ContentHash, Field, Fields, content_hash};
 use crate::importer::Importer;
 use crate::item::{
@@ -17,7 +16,6 @@ use crate::path::file_name;
 use crate::records::{self, RecordCursor};
 use crate::revision::Revision;
 use crate::source::{Source, SourceError};
-use crate::takeout::{FileFolders, NOT_IMPORTED};
 use crate::time::parse_informal;
 use crate::{google_keep, markdown, notion};
 
@@ -50,9 +48,6 @@ pub enum OpenError {
         /// The requested separator.
         separator: char,
     },
-    /// A Takeout has photos or Drive files, and no supported part.
-    #[error("{}. This Takeout has nothing else to import", NOT_IMPORTED)]
-    OnlyPhotosOrDrive,
 }
 
 /// An import under way. It remembers the listing, the hashes of attachments and the table it last
@@ -91,8 +86,7 @@ impl<'s> Import<'s> {
     ///
     /// # Errors
     ///
-    /// When the source cannot be listed, an option makes no sense, or a Takeout has only photos or
-    /// Drive files.
+    /// When the source cannot be listed, or an option makes no sense.
     pub fn open(
         source: &'s dyn Source,
         importer: Importer,
@@ -102,12 +96,6 @@ impl<'s> Import<'s> {
         let library = Library::list(source)?;
         if library.overfull {
             return Err(OpenError::TooManyEntries { entries_max: ENTRIES_MAX });
-        }
-        if importer == Importer::Takeout
-            && !FileFolders::find(source, &library).is_empty()
-            && candidates(source, &library, importer).is_empty()
-        {
-            return Err(OpenError::OnlyPhotosOrDrive);
         }
         Ok(Import { importer, options, library, source, encoding, table: None, cursor: None })
     }

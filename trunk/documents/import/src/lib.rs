@@ -93,6 +93,7 @@ pub use resource::{Resource, ResourceError, read_icalendar, read_vcard};
 pub use revision::{Existing, Revision};
 pub use source::{Entry, Listed, MemorySource, Refusal, Source, SourceError};
 pub use survey::Survey;
+pub use takeout::{FileFolders, Product, names_photos};
 pub use unpacked::{Unpacked, is_zip_of_parts};
 pub use unsupported::{is_zipped_document, undetected_cause};
 pub use value::{MissingAttachment, preview_value, stored_value};

@@ -15,7 +15,7 @@ use crate::path::{extension, file_name, hidden_part};
 use crate::plan::{ITEMS_MAX, PlanError, Progress};
 use crate::revision::{Existing, Revision};
 use crate::source::Refusal;
-use crate::takeout::{FileFolders, NOT_IMPORTED};
+use crate::takeout::FileFolders;
 use crate::twins;
 use crate::unsupported::advice;
 
@@ -280,19 +280,20 @@ impl Surveyor<'_> {
         import: &Import<'_>,
         used: &BTreeSet<&String>,
     ) -> Result<(), PlanError> {
-        let is_used = |path: &String| used.contains(path) || import.library.is_referenced(path);
-        if import.importer == Importer::Takeout {
-            let folders = FileFolders::find(import.source, &import.library);
-            if import.library.entries.keys().any(|path| folders.contains(path) && !is_used(path)) {
-                // The empty path stands for the whole source, and sorts first.
-                self.left("", 0, Action::Fail(NOT_IMPORTED.to_owned()))?;
-            }
-        }
+        // The import of these folders as files has its own report.
+        let folders = match import.importer {
+            Importer::Takeout => FileFolders::find(import.source, &import.library),
+            _ => FileFolders::default(),
+        };
+        let is_file = |path: &str| folders.locate(path).is_some();
+        let is_used = |path: &String| {
+            used.contains(path) || import.library.is_referenced(path) || is_file(path)
+        };
         // One line for a hidden folder, not one for each of its thousand files.
         // Maildir++ folders only look hidden.
         let mut hidden =
             BTreeSet::from_iter(used.iter().filter_map(|it| crate::maildir::directory(it)));
-        for (path, reason) in &import.library.refused {
+        for (path, reason) in import.library.refused.iter().filter(|it| !is_file(&it.0)) {
             // A name with `..` only looks hidden.
             match hidden_part(path).filter(|_| !matches!(reason, Refusal::Path(_))) {
                 Some(part) if hidden.insert(part) => self.left_hidden(part)?,

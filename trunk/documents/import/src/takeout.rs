@@ -1,4 +1,5 @@
-//! Finds the folders of Google Photos and Google Drive in a Takeout. No importer reads them.
+//! Finds the folders of Google Photos and Google Drive in a Takeout. `rhizome-takeout` imports them
+//! as files.
 
 use std::collections::BTreeSet;
 
@@ -7,26 +8,38 @@ use crate::library::Library;
 use crate::path::{extension, file_name, folder, hidden_part, stem};
 use crate::source::Source;
 
-/// What an import reports about these folders.
-pub(crate) const NOT_IMPORTED: &str = "no photo or Google Drive file is imported; \
-    to keep them, unpack the Takeout and sync the unpacked folder";
-
 /// Localized names of Drive, in lower case and without "Google".
 const DRIVE_NAMES: &str = "drive disk dysk диск ドライブ 드라이브 云端硬盘 雲端硬碟";
 
 /// Parts of the localized names of Photos. In other languages, the sidecars identify the folder.
-const PHOTOS_NAMES: &str = "photo fot kuvat zdjęcia фото フォト 포토 相册 相簿";
+const PHOTOS_NAMES: &str =
+    "photo fot kuvat zdjęcia фото снимки φωτο フォト 写真 포토 사진 相册 相簿 照片 相片";
+
+/// A Google product whose export consists of files.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub enum Product {
+    /// Google Photos.
+    Photos,
+    /// Google Drive.
+    Drive,
+}
 
 /// The Photos and Drive folders of a source.
-pub(crate) struct FileFolders<'a> {
+#[derive(Default)]
+pub struct FileFolders<'a> {
     photos: BTreeSet<&'a str>,
     drive: BTreeSet<&'a str>,
 }
 
 impl<'a> FileFolders<'a> {
     pub(crate) fn find(source: &dyn Source, library: &'a Library) -> Self {
+        Self::among(source, library.entries.keys().map(String::as_str))
+    }
+
+    /// Finds the folders by the `paths` of the source's files.
+    pub fn among(source: &dyn Source, paths: impl Iterator<Item = &'a str>) -> Self {
         let (mut photos, mut drive) = (BTreeSet::new(), BTreeSet::new());
-        for path in library.entries.keys().filter(|path| hidden_part(path).is_none()) {
+        for path in paths.filter(|path| hidden_part(path).is_none()) {
             let product = product_folder(path);
             if photos.contains(product) || drive.contains(product) {
                 continue;
@@ -49,18 +62,31 @@ impl<'a> FileFolders<'a> {
         !self.photos.is_empty()
     }
 
-    /// Whether `path` is a visible file in one of the folders.
-    pub(crate) fn contains(&self, path: &str) -> bool {
-        let product = product_folder(path);
-        (self.photos.contains(product) || self.drive.contains(product))
-            && hidden_part(path).is_none()
+    /// The product that `path` belongs to, and the path within the product's folder.
+    #[must_use]
+    pub fn locate<'p>(&self, path: &'p str) -> Option<(Product, &'p str)> {
+        let folder = product_folder(path);
+        let product = match (self.photos.contains(folder), self.drive.contains(folder)) {
+            (true, _) => Product::Photos,
+            (_, true) => Product::Drive,
+            _ => return None,
+        };
+        Some((product, path[folder.len()..].trim_start_matches('/')))
     }
 }
 
 /// The folder directly below `Takeout`, or else the top folder of `path`.
 fn product_folder(path: &str) -> &str {
     let parent = folder(path);
-    let start = parent.find("Takeout/").map_or(0, |at| at + "Takeout/".len());
+    let (top, below) = parent.split_once('/').unwrap_or((parent, ""));
+    let start = match parent.find("Takeout/") {
+        // Drive can contain an earlier Takeout.
+        _ if is_drive(&top.to_lowercase()) => 0,
+        Some(at) => at + "Takeout/".len(),
+        // macOS unpacks further archives as `Takeout 2`.
+        None if top.starts_with("Takeout ") && !below.is_empty() => top.len() + 1,
+        None => 0,
+    };
     parent[start..].find('/').map_or(parent, |length| &parent[..start + length])
 }
 
@@ -70,7 +96,13 @@ fn is_drive(name: &str) -> bool {
 }
 
 fn is_photos(name: &str) -> bool {
-    name.contains("google") && PHOTOS_NAMES.split(' ').any(|part| name.contains(part))
+    name.contains("google") && names_photos(name)
+}
+
+/// Whether a lower-case name contains the word for photos, in one of Takeout's languages.
+#[must_use]
+pub fn names_photos(name: &str) -> bool {
+    PHOTOS_NAMES.split(' ').any(|part| name.contains(part))
 }
 
 /// Whether `path` holds a photo's metadata: `a.jpg.supplemental-metadata.json`, a truncated form

@@ -115,6 +115,8 @@ impl Origins {
             Some(Importer::Json | Importer::Mbox | Importer::Mastodon | Importer::Twitter) => {
                 return;
             }
+            // Albums and photo details.
+            Some(Importer::Takeout) => return,
             _ => {}
         }
         if text("source") == "csv" {

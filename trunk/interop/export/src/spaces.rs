@@ -6,6 +6,7 @@ use rhizome_api::holding::{HoldingStatus, IDENTITY, SPACE};
 use rhizome_api::{ApiError, Empty, Problem, SpaceList, Status};
 use rhizome_home::client::Client;
 use rhizome_node::holdings::FOLDER;
+use rhizome_takeout::documents::HOLDING_KIND as ALBUMS;
 
 struct Space {
     id: String,
@@ -83,10 +84,10 @@ pub(super) async fn write(
     Ok(())
 }
 
-/// The holdings other than the identity, these spaces and the folders of either.
+/// The holdings other than the identity with its albums, these spaces and the folders of either.
 async fn other_holdings(client: &Client, spaces: &[Space]) -> Result<Vec<HoldingStatus>, ApiError> {
     let mut holdings = client.call::<Status>(&Empty {}).await?.0.holdings;
-    holdings.retain(|it| ![IDENTITY, FOLDER].contains(&it.kind.as_str()));
+    holdings.retain(|it| ![IDENTITY, FOLDER, ALBUMS].contains(&it.kind.as_str()));
     holdings.retain(|it| spaces.iter().all(|space| space.id != it.id));
     Ok(holdings)
 }

@@ -4,7 +4,7 @@ use super::attachments::Attachments;
 use super::ledger::{self, BatchRow, ItemRow, Ledger};
 use super::{
     Job, LISTED_MAX, fields_of, fingerprint, importer, is_contested, losses, mend, other_kind,
-    outline, scope, surplus, unlisted,
+    outline, scope, surplus, takeout, unlisted,
 };
 use data_encoding::HEXLOWER;
 use rhizome_api::import::{ApplyAnswer, ApplyEvent, ImportKind, Item};
@@ -62,6 +62,7 @@ fn write_items(
     let (source, job) = (job.source()?, &*job);
     let mut import = job.open(&*source)?;
     let survey = Job::survey(&mut import, &mut telling(events))?;
+    let mut files = takeout::Files::plan(job, &*source, &mut telling(events))?;
     let (scope, ledger) = scope::find(job, &survey)?;
     let row = begin(job, &scope, batch)?;
     tell(events, ApplyEvent::Started { batch: row.id.clone() })?;
@@ -82,8 +83,13 @@ fn write_items(
         other_kind: other_kind(&mut import, &plan),
     };
     let todo: Vec<&PlannedItem> = plan.items.iter().filter(|item| item.action.writes()).collect();
-    let total = todo.len() as u64;
+    let total = todo.len() as u64 + files.pending();
     let writing_since = Instant::now();
+    let progress = |done: u64, bytes: u64| {
+        let elapsed = u64::try_from(writing_since.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let eta_ms = eta_ms(elapsed, done, total);
+        tell(events, ApplyEvent::Progress { done, total, bytes, eta_ms })
+    };
     if total > 0 {
         writing.note_batch()?;
     }
@@ -97,16 +103,16 @@ fn write_items(
             writing.flush()?;
         }
         if writing.events != before || at + 1 == todo.len() {
-            let done = (at + 1 - writing.ready.len()) as u64;
-            let elapsed = u64::try_from(writing_since.elapsed().as_millis()).unwrap_or(u64::MAX);
-            let (bytes, eta_ms) = (writing.written_bytes, eta_ms(elapsed, done, total));
-            tell(events, ApplyEvent::Progress { done, total, bytes, eta_ms })?;
+            progress((at + 1 - writing.ready.len()) as u64, writing.written_bytes)?;
         }
     }
     super::layout::record(job, &writing.row, &plan)?;
     super::calendars::record(job, &writing.row, &plan)?;
     let deleted = writing.delete_surplus(&*source, &plan)?;
-    writing.finish(total > 0)?;
+    let mut file_progress =
+        |left: u64, bytes: u64| progress(total - left, writing.written_bytes + bytes);
+    files.write(job, &*source, &writing.row, &mut file_progress)?;
+    writing.finish(total > 0, files.failed())?;
     let may_be_stale = |it: &PlannedItem| {
         matches!(it.action, Action::Skip(SkipReason::Older | SkipReason::Edited))
     };
@@ -117,7 +123,7 @@ fn write_items(
     // The import itself is done.
     let mended = mended.inspect_err(|error| tracing::warn!(%error, "attachment repair failed"));
     let mended = mended.unwrap_or_default();
-    Ok(ApplyAnswer { mended, ..writing.answer(since, deleted) })
+    Ok(files.report(ApplyAnswer { mended, ..writing.answer(since, deleted) }))
 }
 
 /// Tells now and then how far the look at the source is, and ends it once nobody listens.
@@ -397,14 +403,14 @@ impl Writing<'_> {
     }
 
     /// Notes that the batch is finished. One that wrote nothing and is not stored leaves no trace.
-    fn finish(&mut self, wrote: bool) -> Result<(), ApiError> {
+    fn finish(&mut self, wrote: bool, failed_files: u64) -> Result<(), ApiError> {
         let stored = ledger::batch(&self.job.identity, &self.row.id)?.is_some();
         if !wrote && !stored {
             return Ok(());
         }
         let counts = ledger::counts(&self.job.identity, &self.row.id)?;
         (self.row.imported, self.row.updated) = counts;
-        self.row.failed = self.report.failed_count;
+        self.row.failed = self.report.failed_count + failed_files;
         self.row.finished = true;
         self.note_batch()
     }
@@ -431,6 +437,7 @@ impl Writing<'_> {
             gone: self.gone,
             other_kind: self.other_kind,
             mended: None,
+            takeout: None,
         }
     }
 }

@@ -80,7 +80,7 @@ fn markers(batch: &BatchRow) -> Result<CollectionPath, ApiError> {
     rhizome_request::collection(&format!("{}/{CALENDARS}", batch.document()?.as_str()))
 }
 
-fn documents(
+pub fn documents(
     identity: &Identity,
     collection: &CollectionPath,
 ) -> Result<Vec<(DocPath, Arc<Fields>)>, ApiError> {

@@ -188,6 +188,13 @@ impl ItemRow {
             Ok(Value::Map(fields)) => fields,
             _ => Fields::new(),
         };
+        fields.extend(self.own_fields());
+        fields
+    }
+
+    /// The fields that undo reads.
+    pub fn own_fields(&self) -> Fields {
+        let mut fields = Fields::new();
         fields.insert("document".to_owned(), Value::Text(self.document.as_str().to_owned()));
         fields.insert("new".to_owned(), Value::Bool(self.new));
         fields.insert("fingerprint".to_owned(), Value::Text(self.fingerprint.clone()));
@@ -225,11 +232,12 @@ pub fn items_of(identity: &Identity, batch: &str) -> Result<Vec<(DocPath, ItemRo
     Ok(rows)
 }
 
-/// How many documents a batch made, and how many it changed.
+/// How many documents and files a batch made, and how many it changed.
 pub fn counts(identity: &Identity, batch: &str) -> Result<(u64, u64), ApiError> {
     let items = items_of(identity, batch)?;
     let new = items.iter().filter(|(_, item)| item.new).count() as u64;
-    Ok((new, items.len() as u64 - new))
+    let (stored, moved) = super::takeout::counts(identity, batch)?;
+    Ok((new + stored, items.len() as u64 - new + moved))
 }
 
 /// Everything that was imported from one source and is still there.

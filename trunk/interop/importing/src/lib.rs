@@ -17,6 +17,7 @@ mod options;
 mod scope;
 mod source;
 mod surplus;
+mod takeout;
 mod undo;
 
 pub use source::open as open_source;
@@ -39,6 +40,7 @@ use rhizome_node::documents::writes;
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::{Caller, Features, Identity, IdentityHook, api_error};
 use rhizome_schema::{Value, json};
+use rhizome_takeout::documents::HOLDING_KIND;
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
@@ -51,9 +53,11 @@ const LISTED_MAX: usize = 1_000;
 /// Longest text of a field in a sample.
 const SAMPLE_TEXT_CHARACTERS: usize = 200;
 
-/// Registers the `import.*` methods, and the hook that keeps imports with a device that joins.
+/// Registers the `import.*` methods, the albums' holding, and the hook that keeps imports with a
+/// device that joins.
 pub fn register(features: &mut Features) {
     features.add_hook(Hook);
+    features.add_holdings(HOLDING_KIND, |_, it| Box::pin(takeout::holdings(it)));
     rhizome_node::add_methods! { features;
         plain ImportPlan => plan;
         stream ImportApply => apply;
@@ -133,6 +137,7 @@ struct Job {
     path: PathBuf,
     collection: Option<String>,
     options: Options,
+    takeout: takeout::Settings,
     runtime: tokio::runtime::Handle,
 }
 
@@ -154,9 +159,10 @@ impl Job {
             return Err(ApiError::new(Problem::USAGE, message));
         }
         let runtime = tokio::runtime::Handle::current();
+        let takeout = takeout::Settings::new(&request.options)?;
         let options = options::convert(request.options)?;
         let is_detected = kind == ImportKind::Auto;
-        Ok(Self { identity, kind, is_detected, path, collection, options, runtime })
+        Ok(Self { identity, kind, is_detected, path, collection, options, takeout, runtime })
     }
 
     /// Opens the source, and replaces the kind `auto` with the detected one.
@@ -165,8 +171,13 @@ impl Job {
             let message = format!("cannot read {}", self.path.display());
             ApiError::new(Problem::IMPORT_SOURCE, message).caused_by(error)
         };
-        let source =
-            source::open(&self.path, self.options.encoding.as_deref(), self.identity.home.dir());
+        let open = |path: &Path| {
+            source::open(path, self.options.encoding.as_deref(), self.identity.home.dir())
+        };
+        let source = match self.kind {
+            ImportKind::Auto | ImportKind::Takeout => self.takeout.open(&self.path, &open),
+            _ => open(&self.path),
+        };
         let source = source.map_err(|error| failed(&error))?;
         if self.kind == ImportKind::Auto {
             let Some(detected) =
@@ -181,7 +192,10 @@ impl Job {
             };
             self.kind = kind_of(detected);
         }
-        Ok(source)
+        match self.kind {
+            ImportKind::Takeout => takeout::rooted(&self.path, source).map_err(|it| failed(&it)),
+            _ => Ok(source),
+        }
     }
 
     fn open<'s>(&self, source: &'s dyn Source) -> Result<Import<'s>, ApiError> {
@@ -191,9 +205,6 @@ impl Job {
                 ApiError::from_error(Problem::USAGE, &error)
             }
             OpenError::TooManyEntries { .. } => ApiError::from_error(Problem::TOO_LARGE, &error),
-            OpenError::OnlyPhotosOrDrive => {
-                ApiError::from_error(Problem::IMPORT_SOURCE, &error).hint("rhizome folder add DIR")
-            }
             _ => ApiError::from_error(Problem::IMPORT_SOURCE, &error),
         })
     }
@@ -238,7 +249,8 @@ impl Job {
         let totals = plan.totals;
         let mut losses = losses(plan.table_losses.iter().chain(&plan.losses), plan.losses_left_out);
         losses.splice(..0, surplus::warning(surplus::find(self, &*source, &plan, &ledger)?.len()));
-        Ok(PlanAnswer {
+        let files = takeout::Files::plan(self, &*source, &mut |_| ControlFlow::Continue(()))?;
+        Ok(files.preview(PlanAnswer {
             kind: self.kind,
             path: self.path.display().to_string(),
             collection: self.collection_of(&plan.collection()),
@@ -254,7 +266,8 @@ impl Job {
             unlisted: unlisted(totals.skip, totals.fail),
             gone: totals.gone,
             other_kind: other_kind(&mut import, &plan),
-        })
+            takeout: None,
+        }))
     }
 
     fn sample(&self, import: &mut Import<'_>, plan: &Plan) -> Vec<SampleDocument> {

@@ -34,6 +34,7 @@ pub fn undo(
     let ledger = Ledger::read(identity, row.kind, &row.scope)?;
     let mut answer = UndoAnswer { batch: id.to_owned(), ..UndoAnswer::default() };
     super::surplus::restore(identity, request, &mut answer)?;
+    super::takeout::undo(identity, request, asking, &mut answer)?;
     let (mut ops, mut bytes) = (Vec::new(), 0);
     for (note, item) in ledger::items_of(identity, id)? {
         let before = item.before.as_ref().map_or(0, String::len);

@@ -491,7 +491,7 @@ fn imports_tell_what_they_did_and_what_was_taken_back() {
         removed: 410,
         restored: 1,
         kept: vec![item("notes/x1", "changed on phone since")],
-        kept_unlisted: 0,
+        ..UndoAnswer::default()
     };
     check(
         &render::import::undone(&undone, &LOOK),

@@ -1,7 +1,7 @@
-//! A Takeout's photos and Drive files are not imported, and the import reports that.
+//! A Takeout's photos and Drive files are detected, and left to `rhizome-takeout`.
 
 use rhizome_import::Importer::{Json, Keep, Markdown, Takeout};
-use rhizome_import::{Action, Import, MemorySource, OpenError, Options, Report, detect};
+use rhizome_import::{MemorySource, detect};
 
 use crate::support::{Run, file};
 
@@ -17,7 +17,7 @@ fn album(folder: &str, sidecar: &str) -> MemorySource {
 }
 
 #[test]
-fn a_takeout_of_only_photos_or_drive_files_is_refused() {
+fn a_takeout_of_only_photos_or_drive_files_has_no_documents() {
     let sources = [
         album("Takeout/Google Photos/Photos from 2008/", "a.jpg.supplemental-metadata.json"),
         album("Takeout/Google Fotos/2008/", "a.jpg.json"),
@@ -26,6 +26,7 @@ fn a_takeout_of_only_photos_or_drive_files_is_refused() {
         album("Google Fotos/2008/", "a.jpg.json"),
         album("part 2/Takeout/Google Photos/2008/", "a.jpg.json"),
         album("", "a.jpg.json"),
+        album("Takeout 2/Google Photos/2008/", "a.jpg.json"),
         // A later archive may have only photos, or only sidecars.
         file("Takeout/Google Fotos/2008/a.jpg", "photo"),
         file("Takeout/Google Photos/2008/a.jpg.supplemental-metadata.json", r#"{"title":"a"}"#),
@@ -34,14 +35,13 @@ fn a_takeout_of_only_photos_or_drive_files_is_refused() {
     ];
     for (at, source) in sources.iter().enumerate() {
         assert_eq!(detect(source).unwrap(), Some(Takeout), "source {at}");
-        let error = Import::open(source, Takeout, Options::default()).err().unwrap();
-        assert!(matches!(error, OpenError::OnlyPhotosOrDrive), "source {at}: {error}");
-        assert!(error.to_string().starts_with("no photo or Google Drive file is imported"));
+        let items = Run::new(source, Takeout).plan.items;
+        assert!(items.iter().all(|item| item.path == "archive_browser.html"), "source {at}");
     }
 }
 
 #[test]
-fn the_other_parts_of_a_takeout_are_a_partial_import() {
+fn the_other_parts_of_a_takeout_are_documents() {
     let sources = [
         album("Takeout/Google Photos/2008/", "a.jpg.json").with("Takeout/Keep/a.json", NOTE),
         album("Google Fotos/2008/", "a.jpg.json").with("Google Notizen/a.json", NOTE),
@@ -50,11 +50,7 @@ fn the_other_parts_of_a_takeout_are_a_partial_import() {
     for source in &sources {
         assert_eq!(detect(source).unwrap(), Some(Takeout));
         let run = Run::new(source, Takeout);
-        assert_eq!((run.items.len(), run.plan.totals.fail), (1, 1));
-        let first = &run.plan.items[0];
-        assert!(first.path.is_empty() && matches!(first.action, Action::Fail(_)));
-        run.reports("sync the unpacked folder");
-        assert!(Report::begin("batch", &run.plan).is_partial());
+        assert_eq!((run.items.len(), run.plan.items.len()), (1, 1));
     }
 }
 

@@ -25,9 +25,11 @@ pub enum Row {
     SpaceFile,
     /// A file that exceeds the cache and is in no synced directory, so that only the host has it.
     EvictedFile,
+    /// An album and a caption from a Takeout, whose photo is in the folder of [`Row::File`].
+    Album,
 }
 
-pub const ROWS: [Row; 15] = [
+pub const ROWS: [Row; 16] = [
     Row::Document,
     Row::Attachment,
     Row::Groupware,
@@ -42,6 +44,7 @@ pub const ROWS: [Row; 15] = [
     Row::SocialPost,
     Row::File,
     Row::SpaceFile,
+    Row::Album,
     Row::EvictedFile,
 ];
 
@@ -77,6 +80,7 @@ impl Row {
             Self::File => ("folder", "Papers"),
             Self::SpaceFile => ("folder", "Trip/Photos"),
             Self::EvictedFile => ("folder", "Archive"),
+            Self::Album => ("photos", "Albums"),
         }
     }
 
@@ -138,6 +142,13 @@ impl Row {
                 "data set profile/me locked=true {SOCIAL}\ndata set posts/1 text=Hi v=new {SOCIAL}"
             ),
             Self::File => sync("Papers", ""),
+            Self::Album => {
+                let sidecar = br#"{"description":"Tea","photoTakenTime":{"timestamp":"1"}}"#;
+                let files: [(&str, &[u8]); 2] = [("a.jpg", b"photo"), ("a.jpg.json", sidecar)];
+                folder(scene, "Takeout/Google Photos/Trip", &files);
+                let takeout = scene.path("Takeout");
+                format!("import takeout {takeout} --photos-folder Papers\nfolder wait Papers")
+            }
             Self::SpaceFile => sync("Photos", " --space Trip"),
             Self::EvictedFile => {
                 let dir = folder(scene, name, &[("film", &film())]);
@@ -169,6 +180,13 @@ impl Row {
         };
         match self {
             Self::File => file("Papers", &SCAN),
+            Self::Album => {
+                for (collection, text) in [("albums", "1970/01/a.jpg"), ("details", "Tea")] {
+                    let found = command(&format!("data query photo-{collection}"))?.to_string();
+                    found.contains(text).then_some(()).ok_or(found)?;
+                }
+                file("Papers", b"photo")
+            }
             Self::EvictedFile => file("Archive", &film()),
             Self::SpaceFile => file("Photos --space Trip", &SCAN),
             Self::Document => document("plans/1"),
@@ -210,6 +228,7 @@ impl Row {
             | Self::Site
             | Self::SocialPost
             | Self::File
+            | Self::Album
             | Self::EvictedFile
             | Self::SpaceFile => None,
         }
