@@ -211,7 +211,7 @@ function takeoutLines({ takeout }) {
       moved: files.moved,
       'already here': files.unchanged,
       duplicated: files.duplicates,
-      'with dates and captions': files.metadata,
+      'with details of photos or albums': files.metadata,
       skipped: files.skipped,
       'not imported': files.failed,
     });

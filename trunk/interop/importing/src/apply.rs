@@ -113,9 +113,6 @@ fn write_items(
         |left: u64, bytes: u64| progress(total - left, writing.written_bytes + bytes);
     files.write(job, &*source, &writing.row, &mut file_progress)?;
     writing.finish(total > 0, files.failed())?;
-    let may_be_stale = |it: &PlannedItem| {
-        matches!(it.action, Action::Skip(SkipReason::Older | SkipReason::Edited))
-    };
     if !plan.items.iter().any(may_be_stale) {
         ledger.catch_up(&job.identity, &writing.row)?;
     }
@@ -124,6 +121,10 @@ fn write_items(
     let mended = mended.inspect_err(|error| tracing::warn!(%error, "attachment repair failed"));
     let mended = mended.unwrap_or_default();
     Ok(files.report(ApplyAnswer { mended, ..writing.answer(since, deleted) }))
+}
+
+fn may_be_stale(item: &PlannedItem) -> bool {
+    matches!(item.action, Action::Skip(SkipReason::Older | SkipReason::Edited))
 }
 
 /// Tells now and then how far the look at the source is, and ends it once nobody listens.

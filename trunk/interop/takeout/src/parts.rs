@@ -1,4 +1,4 @@
-//! The archives of one export, read as one source. A photo and its sidecar can be in different ones.
+//! The archives of one export as one source. A photo and its sidecar can be in different ones.
 
 use rhizome_import::{Listed, Loss, Source, SourceError};
 use std::collections::{BTreeMap, BTreeSet};
