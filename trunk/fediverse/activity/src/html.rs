@@ -1,10 +1,13 @@
 //! Sanitizes remote HTML, and converts the owner's plain text to HTML.
 
-use crate::Mention;
-use crate::limits::{HTML_BYTES_MAX, MENTIONS_MAX};
-use crate::network::{is_name_character, is_web_url};
+mod text;
+
+pub(crate) use text::from_line;
+pub use text::{from_text, handles, tags};
+
+use crate::limits::HTML_BYTES_MAX;
 use ammonia::{Builder, UrlRelative};
-use std::collections::{BTreeSet, HashSet};
+use std::collections::HashSet;
 use std::sync::LazyLock;
 
 /// The work of an HTML parser is quadratic in the number of misnested elements.
@@ -25,16 +28,6 @@ static SANITIZER: LazyLock<Builder<'static>> = LazyLock::new(|| {
     builder
 });
 
-#[derive(Clone, Copy)]
-enum Token<'a> {
-    Text(&'a str),
-    Link(&'a str),
-    /// Without the leading `@`.
-    Handle(&'a str),
-    /// Without the `#`.
-    Tag(&'a str),
-}
-
 /// Reduces HTML to Mastodon's elements and to `http(s)` links. Very long input is cut.
 #[must_use]
 pub fn sanitize(html: &str) -> String {
@@ -54,86 +47,6 @@ pub fn escape(text: &str) -> String {
     text.replace('"', "&quot;").replace('\'', "&#39;")
 }
 
-/// Paragraphs with line breaks, in which URLs and the given mentions are links.
-#[must_use]
-pub fn from_text(text: &str, mentions: &[Mention]) -> String {
-    let text = text.replace("\r\n", "\n");
-    let paragraphs = text.split("\n\n").map(str::trim).filter(|it| !it.is_empty());
-    let convert = |it| ["<p>", &from_line(it, mentions).replace('\n', "<br>"), "</p>"].concat();
-    paragraphs.map(convert).collect()
-}
-
-pub(crate) fn from_line(text: &str, mentions: &[Mention]) -> String {
-    let convert = |token| match token {
-        Token::Text(text) => escape(text),
-        Token::Tag(tag) => format!("#{tag}"),
-        Token::Link(url) => {
-            format!(r#"<a href="{0}" rel="nofollow noopener noreferrer">{0}</a>"#, escape(url))
-        }
-        Token::Handle(handle) => link_mention(handle, mentions).unwrap_or(format!("@{handle}")),
-    };
-    tokens(text).into_iter().map(convert).collect()
-}
-
-fn link_mention(handle: &str, mentions: &[Mention]) -> Option<String> {
-    let is_meant = |mention: &&Mention| {
-        let mut forms = mention.handle.split('@').take(1).chain([mention.handle.as_str()]);
-        forms.any(|form| form.eq_ignore_ascii_case(handle))
-    };
-    let (url, name) = (escape(&mentions.iter().find(is_meant)?.actor), handle.split('@').next()?);
-    let link = format!(r#"<a href="{url}" class="u-url mention">@<span>{name}</span></a>"#);
-    Some(format!(r#"<span class="h-card">{link}</span>"#))
-}
-
-/// The distinct `NAME` or `NAME@DOMAIN` that a text mentions.
-#[must_use]
-pub fn handles(text: &str) -> BTreeSet<&str> {
-    let handle = |token| if let Token::Handle(handle) = token { Some(handle) } else { None };
-    tokens(text).into_iter().filter_map(handle).collect()
-}
-
-/// The distinct hashtags of a text.
-#[must_use]
-pub fn tags(text: &str) -> Vec<String> {
-    let tag = |token| if let Token::Tag(tag) = token { Some(tag) } else { None };
-    let distinct: BTreeSet<_> = tokens(text).into_iter().filter_map(tag).collect();
-    distinct.into_iter().take(MENTIONS_MAX).map(str::to_owned).collect()
-}
-
-fn tokens(text: &str) -> Vec<Token<'_>> {
-    let (mut tokens, mut done, mut previous) = (Vec::new(), 0, ' ');
-    for (at, character) in text.char_indices() {
-        let starts_word = !previous.is_alphanumeric() && !"/=_".contains(previous);
-        previous = character;
-        if at >= done
-            && starts_word
-            && let Some((token, length)) = token_at(&text[at..])
-        {
-            tokens.extend([Token::Text(&text[done..at]), token]);
-            done = at + length;
-        }
-    }
-    tokens.push(Token::Text(&text[done..]));
-    tokens
-}
-
-fn token_at(text: &str) -> Option<(Token<'_>, usize)> {
-    if let Some(rest) = text.strip_prefix('@') {
-        let handle = rest.split(|it| !is_name_character(it) && it != '@').next()?;
-        let handle = handle.trim_end_matches(['.', '-', '@']);
-        return (!handle.is_empty()).then_some((Token::Handle(handle), handle.len() + 1));
-    }
-    if let Some(rest) = text.strip_prefix('#') {
-        let tag = rest.split(|it: char| !it.is_alphanumeric() && it != '_').next()?;
-        return tag.contains(char::is_alphabetic).then_some((Token::Tag(tag), tag.len() + 1));
-    }
-    text.strip_prefix("http")?;
-    let word = text.split(|it: char| it.is_whitespace() || "<>\"".contains(it)).next()?;
-    let punctuation = if word.contains('(') { ".,;:!?'" } else { ".,;:!?')" };
-    let url = word.trim_end_matches(|it| punctuation.contains(it));
-    is_web_url(url).then_some((Token::Link(url), url.len()))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -150,20 +63,5 @@ mod tests {
         let html =
             format!("<p><a href='https://a.test/{}'>{}", "a".repeat(999), "<p>é".repeat(9999));
         assert!(sanitize(&html).len() < HTML_BYTES_MAX);
-    }
-
-    #[test]
-    fn text_is_escaped_and_only_whole_words_are_mentions_and_tags() {
-        let text = "<b> @bo@b.test, me@a.test\n#día #1\n\n(https://a.test/@x#y).";
-        assert_eq!((handles(text), tags(text)), (["bo@b.test"].into(), vec!["día".to_owned()]));
-        let mention = Mention { actor: "https://b.test/bo".into(), handle: "Bo@b.test".into() };
-        let html = from_text(text, &[mention]);
-        assert!(
-            html.starts_with(r#"<p>&lt;b&gt; <span class="h-card"><a href="https://b.test/bo""#)
-        );
-        assert!(
-            html.contains("<br>#día #1</p><p>(") && html.ends_with("/@x#y</a>).</p>"),
-            "{html}"
-        );
     }
 }
