@@ -14,6 +14,9 @@ pub struct Actor {
     pub id: String,
     /// `NAME@DOMAIN`. The domain is the id's host, unless WebFinger confirmed another.
     pub handle: String,
+    /// Whether it is a `Group`, which relays its members' posts. A user can have the same handle.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_group: bool,
     /// Its web page.
     pub url: String,
     /// Its own inbox.

@@ -7,6 +7,7 @@
 mod access;
 mod address;
 mod change;
+mod counts;
 pub mod delivery;
 pub mod edit;
 mod entry;
@@ -28,6 +29,7 @@ pub mod time;
 pub use access::{Viewer, may_see};
 pub use address::{Address, actor_number};
 pub use change::{Change, Commit, Reaction};
+pub use counts::Counts;
 pub use edit::{Edit, Refusal};
 pub use entry::{Entry, Field, Follow, Follower, Item, Kind, Mark, PROFILE_KEY, Profile, Vote};
 pub use feed::{Actor, Booster, Feed, Notification, NotificationKind, PublicKey, TimelineItem};

@@ -20,7 +20,7 @@ pub const ENTRY_BYTES_MAX: usize = 256 << 10;
 pub const FEED_ITEMS_MAX: usize = 2_000;
 /// The age at which feed items expire.
 pub const FEED_AGE_MS_MAX: u64 = 30 * crate::time::DAY_MS;
-/// Mentions in one hour from one domain's accounts that the owner does not follow.
+/// Mentions in one hour from one domain's accounts that are neither followed nor followers.
 pub const STRANGER_MENTIONS_MAX: usize = 20;
 /// The recorded likes of one post, and likewise its boosts and voters.
 pub const REACTIONS_MAX: usize = 10_000;

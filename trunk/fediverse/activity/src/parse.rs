@@ -4,6 +4,7 @@
 
 mod activity;
 mod actor;
+mod attachment;
 mod note;
 
 pub use activity::{Activity, Body, Reference, activity};
@@ -11,7 +12,8 @@ pub use actor::{actor, key_owner, webfinger};
 pub use note::{Incoming, author, note};
 
 use crate::network::is_web_url;
-use crate::{Media, time};
+use crate::time;
+use attachment::media;
 use serde_json::Value;
 
 const NAME_CHARS_MAX: usize = 255;
@@ -71,16 +73,7 @@ fn page(object: &Value, fallback: &str) -> String {
     all(&object["url"]).iter().filter(is_page).find_map(id).unwrap_or(fallback).to_owned()
 }
 
-fn media(object: &Value) -> Option<Media> {
-    let link = first(&object["url"]);
-    let pixels = |name: &str| object[name].as_u64().and_then(|it| it.try_into().ok()).unwrap_or(0);
-    let typed = if link["mediaType"].is_string() { link } else { object };
-    Some(Media {
-        location: owned_id(if object.is_string() { object } else { link })?,
-        media_type: text(typed, "mediaType", NAME_CHARS_MAX),
-        description: text(object, "name", TEXT_CHARS_MAX),
-        blurhash: Some(text(object, "blurhash", NAME_CHARS_MAX)).filter(|it| !it.is_empty()),
-        width: pixels("width"),
-        height: pixels("height"),
-    })
+/// Clients add counts up, so they are limited to 32 bits.
+fn count(value: &Value) -> Option<u64> {
+    value.as_u64().map(|count| count.min(u32::MAX.into()))
 }

@@ -1,5 +1,6 @@
 //! Posts, both the owner's and remote ones.
 
+use crate::Counts;
 use serde::{Deserialize, Serialize};
 
 /// A post's audience. Mentioned accounts always belong to it.
@@ -35,6 +36,9 @@ pub struct Post {
     pub visibility: Visibility,
     /// The parent's URI.
     pub in_reply_to: Option<String>,
+    /// The actor id of the group that the post belongs to: its `audience`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
     /// The mentioned accounts.
     pub mentions: Vec<Mention>,
     /// Hashtags, without `#`.
@@ -65,10 +69,13 @@ pub struct Mention {
 pub struct Media {
     /// A remote URL, or the file name of an upload; see [`crate::Address::media`].
     pub location: String,
-    /// Such as `image/png`. Empty if unknown.
+    /// Such as `image/png`, or `image/*` if only the kind is known. Empty if unknown.
     pub media_type: String,
     /// The alternative text.
     pub description: String,
+    /// The URL of a remote attachment's thumbnail.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub preview: Option<String>,
     /// A blurred placeholder.
     pub blurhash: Option<String>,
     /// In pixels; 0 if unknown.
@@ -112,6 +119,9 @@ pub struct Note {
     pub author: String,
     /// The content.
     pub post: Post,
+    /// What its server last reported. [`crate::State::counts`] adds the owner's reactions.
+    #[serde(default, skip_serializing_if = "Counts::is_empty")]
+    pub counts: Counts,
 }
 
 impl Visibility {

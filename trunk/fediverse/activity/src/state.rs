@@ -228,12 +228,11 @@ impl State {
     /// The known direct replies to a post, oldest first. Remote posts can form cycles.
     #[must_use]
     pub fn replies(&self, uri: &str) -> Vec<Status<'_>> {
-        self.replies
-            .get(uri)
-            .into_iter()
-            .flatten()
-            .filter_map(|id| self.status_by_id(*id))
-            .collect()
+        let ids = self.replies.get(uri).into_iter().flatten();
+        let mut replies: Vec<_> = ids.filter_map(|id| self.status_by_id(*id)).collect();
+        // Ids follow the order of arrival, and a thread is fetched in any order.
+        replies.sort_by_key(|reply| reply.post.created_ms);
+        replies
     }
 
     /// A post's poll with its current counts.
@@ -247,6 +246,7 @@ impl State {
                 option.votes = votes.values().filter(|it| it.contains(&index)).count() as u64;
             }
         }
+        self.add_own_vote(status, &mut poll);
         Some(poll)
     }
 }

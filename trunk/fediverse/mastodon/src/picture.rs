@@ -53,6 +53,7 @@ impl Picture {
             media_type: media_type(&location).unwrap_or_default().to_owned(),
             location,
             description: description.to_owned(),
+            preview: None,
             blurhash: blurhash::encode(4, 4, 16, 16, small.as_raw()).ok(),
             width: image.width(),
             height: image.height(),

@@ -6,8 +6,8 @@ use crate::limits::{REACTIONS_MAX, STRANGER_MENTIONS_MAX};
 use crate::network::{host, is_same_origin};
 use crate::parse::{Activity, Incoming, Reference};
 use crate::time::HOUR_MS;
-use crate::{Actor, Booster, Change, Item, Kind, Note, NotificationKind, Reaction, Reactions};
-use crate::{State, Status, TimelineItem, Viewer, Visibility, edit, may_see};
+use crate::{Actor, Booster, Change, Counts, Item, Kind, Note, NotificationKind, Reaction};
+use crate::{Reactions, State, Status, TimelineItem, Viewer, Visibility, edit, may_see};
 use std::collections::BTreeMap;
 
 /// The ancestors that are fetched beyond a post's parent.
@@ -77,7 +77,9 @@ fn create(state: &State, incoming: &Incoming, now_ms: u64) -> Result<Vec<Change>
     }
     let (known, mut changes) = (state.feed.note_ids.get(uri), Vec::new());
     if known.is_none() {
-        if !is_followed && recent_from_strangers(state, author, now_ms) >= STRANGER_MENTIONS_MAX {
+        if is_stranger(state, author)
+            && recent_from_strangers(state, author, now_ms) >= STRANGER_MENTIONS_MAX
+        {
             return Err(Rejection::Excess);
         }
         changes.push(Change::Note(Box::new(note.clone())));
@@ -101,20 +103,32 @@ fn recent_from_strangers(state: &State, author: &str, now_ms: u64) -> usize {
     let (domain, since) = (host(author), now_ms.saturating_sub(HOUR_MS) << 16);
     let recent = state.feed.notifications.range(since..).map(|(_, notification)| notification);
     let mentions = recent.filter(|it| it.kind == NotificationKind::Mention);
-    mentions.filter(|it| !state.has(Kind::Follow, &it.actor) && host(&it.actor) == domain).count()
+    mentions.filter(|it| is_stranger(state, &it.actor) && host(&it.actor) == domain).count()
+}
+
+fn is_stranger(state: &State, actor: &str) -> bool {
+    !state.has(Kind::Follow, actor) && !state.is_followed_by(actor)
 }
 
 /// Stores a post unless the cached copy is newer. An edit cannot change its audience or thread.
 fn store(state: &State, note: &Note, now_ms: u64) -> Vec<Change> {
-    let mut new = Box::new(note.clone());
+    let (mut new, mut is_edited) = (Box::new(note.clone()), true);
     if let Some(old) = state.feed.note(&note.uri) {
         (new.post.visibility, new.post.created_ms) = (old.post.visibility, old.post.created_ms);
         new.post.in_reply_to.clone_from(&old.post.in_reply_to);
+        new.post.group = old.post.group.clone().or(new.post.group);
+        let counts = Counts { changed_ms: old.counts.changed_ms, ..new.counts };
+        if counts == old.counts && new.post.poll == old.post.poll {
+            new.counts = counts;
+        }
         if *new == *old || new.post.edited_ms < old.post.edited_ms {
             return Vec::new();
         }
+        // New counts alone are not worth a write to the pod.
+        is_edited = new.post != old.post || new.url != old.url;
     }
-    let kept = state.has(Kind::Received, &note.uri).then(|| Item::Received(new.clone()));
+    let is_kept = is_edited && state.has(Kind::Received, &note.uri);
+    let kept = is_kept.then(|| Item::Received(new.clone()));
     let kept = kept.filter(|item| edit::check(&note.uri, item).is_ok());
     [Change::Note(new)]
         .into_iter()

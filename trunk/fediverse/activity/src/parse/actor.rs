@@ -28,6 +28,7 @@ pub fn actor(object: &Value, fetched_ms: u64) -> Option<Actor> {
     Some(Actor {
         id: own.to_owned(),
         handle: format!("{name}@{}", host(own)?),
+        is_group: has_type(object, &["Group"]),
         url: page(object, own),
         inbox: owned_id(&object["inbox"])?,
         shared_inbox: owned_id(&first(&object["endpoints"])["sharedInbox"]),

@@ -1,20 +1,18 @@
 //! Posts and polls.
 
+use super::attachment::{attachments, links};
 use super::{NAME_CHARS_MAX, TEXT_CHARS_MAX};
-use super::{all, has_type, id, instant, media, owned_id, page, string, text};
+use super::{all, count, has_type, id, instant, owned_id, page, string, text};
 use crate::limits::{MENTIONS_MAX, POLL_OPTIONS_MAX};
 use crate::network::is_same_origin;
 use crate::render::PUBLIC;
-use crate::{Actor, Mention, Note, Poll, PollOption, Post, Visibility, html};
+use crate::{Actor, Counts, Mention, Note, Poll, PollOption, Post, Visibility, html};
 use serde_json::Value;
 
-const NOTE_TYPES: [&str; 2] = ["Note", "Question"];
+const NOTE_TYPES: [&str; 3] = ["Note", "Question", "ChatMessage"];
 
 /// Shown with their title and a link.
 const LINKED_TYPES: [&str; 6] = ["Article", "Page", "Image", "Audio", "Video", "Event"];
-
-/// Other servers allow more than we do.
-const ATTACHMENTS_MAX: usize = 16;
 
 /// A post, with the properties that matter only on arrival.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -48,6 +46,7 @@ pub fn note(object: &Value, by: &Actor, now_ms: u64) -> Option<Incoming> {
     if !is_note {
         content = html::from_text(&format!("{name}\n{url}"), &[]) + &content;
     }
+    content += &links(object, &content);
     let tags = |kind: &'static str| {
         all(&object["tag"]).iter().filter(move |tag| has_type(tag, &[kind])).take(MENTIONS_MAX)
     };
@@ -64,9 +63,10 @@ pub fn note(object: &Value, by: &Actor, now_ms: u64) -> Option<Incoming> {
         language: language.filter(|tag| crate::network::is_name(tag)).cloned(),
         visibility: visibility(object, by.followers.as_deref()),
         in_reply_to: owned_id(&object["inReplyTo"]).filter(|parent| *parent != uri),
+        group: owned_id(&object["audience"]).filter(|it| it != PUBLIC && *it != by.id),
         mentions: tags("Mention").filter_map(mention).collect(),
         tags: tags("Hashtag").map(label).filter(|tag| !tag.is_empty()).collect(),
-        media: all(&object["attachment"]).iter().filter_map(media).take(ATTACHMENTS_MAX).collect(),
+        media: attachments(object),
         poll: poll(object),
         created_ms: instant(&object["published"]).unwrap_or(now_ms).min(now_ms),
         edited_ms: instant(&object["updated"]),
@@ -79,8 +79,15 @@ pub fn note(object: &Value, by: &Actor, now_ms: u64) -> Option<Incoming> {
             .filter_map(owned_id)
             .collect(),
         choice: is_vote.then_some(name),
-        note: Note { uri, url, author: by.id.clone(), post },
+        note: Note { uri, url, author: by.id.clone(), counts: counts(object, &post, now_ms), post },
     })
+}
+
+fn counts(object: &Value, post: &Post, now_ms: u64) -> Counts {
+    let [likes, boosts, replies] =
+        ["likes", "shares", "replies"].map(|name| count(&object[name]["totalItems"]).unwrap_or(0));
+    let has_any = likes + boosts + replies > 0 || post.poll.is_some();
+    Counts { likes, boosts, replies, changed_ms: if has_any { now_ms } else { 0 } }
 }
 
 fn visibility(object: &Value, followers: Option<&str>) -> Visibility {
@@ -90,7 +97,9 @@ fn visibility(object: &Value, followers: Option<&str>) -> Visibility {
         listed.any(|it| ids.contains(&it))
     };
     let public = [PUBLIC, "as:Public", "Public"];
-    if names("to", &public) {
+    if has_type(object, &["ChatMessage"]) {
+        Visibility::Direct
+    } else if names("to", &public) {
         Visibility::Public
     } else if names("cc", &public) {
         Visibility::Unlisted
@@ -103,8 +112,6 @@ fn visibility(object: &Value, followers: Option<&str>) -> Visibility {
 
 fn poll(object: &Value) -> Option<Poll> {
     let multiple = !all(&object["anyOf"]).is_empty();
-    // Clients add the counts up.
-    let count = |value: &Value| value.as_u64().map(|count| count.min(u32::MAX.into()));
     let option = |option: &Value| PollOption {
         title: text(option, "name", NAME_CHARS_MAX),
         votes: count(&option["replies"]["totalItems"]).unwrap_or(0),

@@ -38,7 +38,7 @@ pub(super) fn account(state: &State, id: &str) -> Value {
         "locked": profile.locked,
         "bot": profile.bot,
         "discoverable": profile.discoverable,
-        "group": false,
+        "group": actor.is_group,
         "created_at": time::format(profile.created_ms),
         "note": profile.summary,
         "url": actor.url,
@@ -86,7 +86,7 @@ pub(super) fn status(state: &State, status: &Status<'_>) -> Option<Value> {
     let parent = post.in_reply_to.as_ref().and_then(|uri| state.status(uri));
     let [liked, boosted, bookmarked] =
         [Kind::Like, Kind::Boost, Kind::Bookmark].map(|kind| state.has(kind, &status.uri));
-    let reactions = state.reactions.get(&status.id);
+    let counts = state.counts(status);
     let tag = |name| json!({ "name": name, "url": format!("{}/tags/{name}", address.origin) });
     Some(json!({
         "id": status.id.to_string(),
@@ -106,9 +106,9 @@ pub(super) fn status(state: &State, status: &Status<'_>) -> Option<Value> {
         "mentions": Value::from_iter(post.mentions.iter().map(|it| mention(state, status, it))),
         "tags": Value::from_iter(post.tags.iter().map(tag)),
         "poll": poll(state, status),
-        "replies_count": state.replies(&status.uri).len(),
-        "reblogs_count": reactions.map_or(0, |it| it.boosts.len()) + usize::from(boosted),
-        "favourites_count": reactions.map_or(0, |it| it.likes.len()) + usize::from(liked),
+        "replies_count": counts.replies,
+        "reblogs_count": counts.boosts,
+        "favourites_count": counts.likes,
         "favourited": liked,
         "reblogged": boosted,
         "bookmarked": bookmarked,
@@ -167,7 +167,7 @@ pub(super) fn media(address: &Address, media: &Media) -> Value {
         "id": uploads::id(media),
         "type": kind.unwrap_or("unknown"),
         "url": url,
-        "preview_url": url,
+        "preview_url": media.preview.as_ref().or((kind == Some("image")).then_some(&url)),
         "remote_url": (url == media.location).then_some(&url),
         "description": (!media.description.is_empty()).then_some(&media.description),
         "blurhash": media.blurhash,
