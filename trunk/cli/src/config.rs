@@ -60,6 +60,8 @@ pub(crate) struct PodConfig {
     pub(crate) trusted_proxies: Option<Vec<String>>,
     /// Private CIDR ranges that fediverse requests may reach.
     pub(crate) social_networks: Option<Vec<String>>,
+    /// Whether other fediverse servers must sign their requests even for public posts.
+    pub(crate) social_signed_fetch: Option<bool>,
     /// The host name of the admin pages. Without it, they are served on loopback only.
     pub(crate) admin_domain: Option<String>,
     /// A host's bucket and secret; `host-storage.json` in the pod's folder by default.
@@ -128,6 +130,7 @@ impl PodConfig {
             tick_token_file: self.tick_token_file.or(next.tick_token_file),
             trusted_proxies: self.trusted_proxies.or(next.trusted_proxies),
             social_networks: self.social_networks.or(next.social_networks),
+            social_signed_fetch: self.social_signed_fetch.or(next.social_signed_fetch),
             admin_domain: self.admin_domain.or(next.admin_domain),
             storage_file: self.storage_file.or(next.storage_file),
             node_address: self.node_address.or(next.node_address),
@@ -198,6 +201,11 @@ impl PodConfig {
                 .map(|all| all.split(',').map(|one| one.trim().into()).collect()),
             social_networks: text("RHIZOME_SOCIAL_NETWORKS")?
                 .map(|all| all.split(',').map(|one| one.trim().into()).collect()),
+            social_signed_fetch: parsed(
+                text("RHIZOME_SOCIAL_SIGNED_FETCH")?,
+                "RHIZOME_SOCIAL_SIGNED_FETCH",
+                "true or false",
+            )?,
             storage_file: text("RHIZOME_STORAGE_FILE")?.map(PathBuf::from),
             node_address: text("RHIZOME_NODE_ADDRESS")?,
             node_cache: limits::variable(text, "RHIZOME_NODE_CACHE")?,

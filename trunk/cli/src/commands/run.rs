@@ -143,6 +143,7 @@ fn settings(config: &PodConfig, context: &Context) -> PodSettings {
     settings.tick_interval_s = config.tick_interval_s;
     settings.tick_token_file = config.tick_token_file.clone();
     settings.social_networks = config.social_networks.clone().unwrap_or_default();
+    settings.social_signed_fetch = config.social_signed_fetch.unwrap_or(false);
     settings.trusted_proxies = config.trusted_proxies.clone().unwrap_or_default();
     settings.admin_domain = config.admin_domain.clone();
     settings.storage_file = config.storage_file.clone();

@@ -26,6 +26,8 @@ pub struct PodSettings {
     pub trusted_proxies: Vec<String>,
     /// Private CIDR ranges that fediverse requests may reach, besides public addresses.
     pub social_networks: Vec<String>,
+    /// Whether other fediverse servers must sign their requests even for public posts.
+    pub social_signed_fetch: bool,
     /// The host name at which the `browsers` address serves the admin pages.
     pub admin_domain: Option<String>,
     /// A host's bucket and secret; `host-storage.json` in the pod's folder by default.

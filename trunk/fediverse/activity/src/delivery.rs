@@ -31,8 +31,15 @@ pub enum Task {
     Create(u64),
     /// Announces an edit or a poll's result.
     Update(u64),
-    /// Retracts an own post.
+    /// Retracts an own post whose audience is unknown. Only older logs contain it.
     Delete(u64),
+    /// Retracts an own post.
+    Retract {
+        /// The post's id.
+        post: u64,
+        /// The audience that the post had.
+        audience: crate::render::Audience,
+    },
     /// Announces the profile.
     UpdateActor,
     /// Announces the account's deletion.

@@ -6,6 +6,7 @@ pub use validate::check;
 
 use crate::delivery::{Action, Target, Task, Verb};
 use crate::limits::{ENTRIES_MAX, FOLLOWERS_MAX, FOLLOWS_MAX};
+use crate::render::Audience;
 use crate::{Change, Follower, Item, Kind, Mark, Post, State, Visibility, Vote, html, network};
 
 /// Writes or deletes one entry.
@@ -110,7 +111,7 @@ pub(crate) fn publish(state: &State, id: u64, post: &Post, task: Task) -> Change
     let repliers = state.replies(&state.address.post(id)).into_iter().map(|reply| reply.author);
     let parent = post.in_reply_to.as_ref().and_then(|uri| state.status(uri));
     let others = repliers.chain(parent.map(|it| it.author)).filter(|_| post.visibility.is_open());
-    let mentioned = post.mentions.iter().map(|mention| &mention.actor);
+    let mentioned = post.mentions.iter().map(|mention| &mention.actor).chain(&post.group);
     let targets = mentioned.chain(reactors).cloned().chain(others).map(Target::Actor).collect();
     Change::Schedule { task, followers: post.visibility != Visibility::Direct, targets }
 }
@@ -142,8 +143,12 @@ fn normalize(state: &State, edit: &Edit, item: &mut Item, now_ms: u64) -> Result
         (Item::Post(post), _) => normalize_post(state, edit, post)?,
         (Item::Received(note), _) => note.post.html = html::sanitize(&note.post.html),
         // Other servers know the first activity's id, and only they can accept a follow.
-        (item, Some(old @ (Item::Follow(_) | Item::Like(_) | Item::Boost(_) | Item::Block(_)))) => {
-            *item = old.clone();
+        (Item::Follow(new), Some(Item::Follow(old))) => {
+            (new.created_ms, new.accepted) = (old.created_ms, old.accepted);
+            new.handle.clone_from(&old.handle);
+        }
+        (item, Some(old @ (Item::Like(_) | Item::Boost(_) | Item::Block(_)))) => {
+            *item = old.clone()
         }
         (Item::Follow(follow), None) if edit.announce => follow.accepted = false,
         (Item::Like(mark) | Item::Boost(mark), None) => {
@@ -164,8 +169,15 @@ fn normalize_post(state: &State, edit: &Edit, post: &mut Post) -> Result<(), Ref
     let is_generated = post.html.is_empty() || post.html == generated;
     post.html = if is_generated { generated } else { html::sanitize(&post.html) };
     match state.entry(Kind::Post, &edit.key).map(|entry| &entry.item) {
-        None => require(state.moved_to.is_none(), "this account has moved"),
+        None => {
+            let parent = post.in_reply_to.as_ref().and_then(|uri| state.status(uri));
+            let group = post.group.take().or_else(|| parent?.post.group.clone());
+            // A group republishes what it receives.
+            post.group = group.filter(|it| post.visibility.is_open() && !state.blocks(it));
+            require(state.moved_to.is_none(), "this account has moved")
+        }
         Some(Some(Item::Post(old))) => {
+            post.group.clone_from(&old.group);
             require(old.visibility == post.visibility, "a post's visibility cannot be changed")?;
             if edit.announce && *post != **old {
                 // Receivers compare whole seconds, and ignore an edit that is not newer.
@@ -234,7 +246,10 @@ fn announce(state: &State, key: &str, old: Option<&Item>, new: Option<&Item>) ->
             vec![Change::Schedule { task: Task::UpdateActor, followers: true, targets: Vec::new() }]
         }
         (None, Some(Item::Post(post))) => vec![publish(state, id, post, Task::Create(id))],
-        (Some(Item::Post(post)), None) => vec![publish(state, id, post, Task::Delete(id))],
+        (Some(Item::Post(post)), None) => {
+            let audience = Audience::of(&state.address, post);
+            vec![publish(state, id, post, Task::Retract { post: id, audience })]
+        }
         (Some(Item::Post(old)), Some(Item::Post(new))) => {
             let added = new.mentions.iter().filter(|it| !old.is_mentioning(&it.actor));
             let added = added.map(|it| Change::send(Task::Create(id), &it.actor));

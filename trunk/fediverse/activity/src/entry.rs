@@ -47,7 +47,7 @@ pub enum Item {
     /// A blocked domain.
     DomainBlock(Mark),
     /// A muted account.
-    Mute(Mark),
+    Mute(Mute),
     /// A follower, or a follow request.
     Follower(Follower),
     /// A followed account.
@@ -124,6 +124,18 @@ pub struct Mark {
     pub author: Option<String>,
 }
 
+/// An account that the owner mutes.
+#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(default)]
+pub struct Mute {
+    /// When it was muted.
+    #[serde(flatten)]
+    pub mark: Mark,
+    /// Whether it still causes notifications.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub keeps_notifications: bool,
+}
+
 /// An account that the owner follows.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(default)]
@@ -134,6 +146,15 @@ pub struct Follow {
     pub handle: String,
     /// Whether the other account has accepted.
     pub accepted: bool,
+    /// Whether the home timeline omits its boosts.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub hides_boosts: bool,
+    /// Whether each of its posts causes a notification.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub notifies: bool,
+    /// The languages of its posts that the home timeline shows; all if empty.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub languages: Vec<String>,
 }
 
 /// An account that follows the owner.

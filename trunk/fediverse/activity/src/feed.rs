@@ -89,6 +89,8 @@ pub enum NotificationKind {
     Reblog,
     /// An own poll has closed.
     Poll,
+    /// A new post of an account that the owner follows with notifications.
+    Status,
 }
 
 /// What the account has received. An id shifted right by 16 bits is the time of arrival.
@@ -98,7 +100,7 @@ pub struct Feed {
     pub actors: BTreeMap<u64, Actor>,
     /// By id.
     pub notes: BTreeMap<u64, Note>,
-    /// The home timeline by id, with own posts. [`crate::State::shows`] applies mutes and blocks.
+    /// The home timeline by id, with own posts. [`crate::timeline::home`] applies mutes and blocks.
     pub home: BTreeMap<u64, TimelineItem>,
     /// By id.
     pub notifications: BTreeMap<u64, Notification>,

@@ -2,8 +2,8 @@
 
 mod text;
 
-pub(crate) use text::from_line;
-pub use text::{from_text, handles, tags};
+pub use text::{content, from_text, handles, tags};
+pub(crate) use text::{from_biography, from_field};
 
 use crate::limits::HTML_BYTES_MAX;
 use ammonia::{Builder, UrlRelative};

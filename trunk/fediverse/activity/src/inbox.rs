@@ -124,6 +124,7 @@ fn notify(
     post: Option<&str>,
 ) -> Option<Change> {
     let new = Notification { kind, actor: actor.to_owned(), post: post.map(str::to_owned) };
-    let is_wanted = !state.hides(actor) && !state.feed.notifications.values().any(|it| *it == new);
+    let is_wanted =
+        !state.silences(actor) && !state.feed.notifications.values().any(|it| *it == new);
     is_wanted.then_some(Change::Notify(new))
 }

@@ -7,11 +7,13 @@
 mod access;
 mod address;
 mod change;
+pub mod conversation;
 mod counts;
 pub mod delivery;
 pub mod edit;
 mod entry;
 mod feed;
+pub mod hashtag;
 pub mod html;
 pub mod inbox;
 pub mod limits;
@@ -25,13 +27,15 @@ mod state;
 #[cfg(test)]
 mod tests;
 pub mod time;
+pub mod timeline;
 
 pub use access::{Viewer, may_see};
 pub use address::{Address, actor_number};
 pub use change::{Change, Commit, Reaction};
 pub use counts::Counts;
 pub use edit::{Edit, Refusal};
-pub use entry::{Entry, Field, Follow, Follower, Item, Kind, Mark, PROFILE_KEY, Profile, Vote};
+pub use entry::{Entry, Field, Follow, Follower, Item, Kind, Mark, Mute};
+pub use entry::{PROFILE_KEY, Profile, Vote};
 pub use feed::{Actor, Booster, Feed, Notification, NotificationKind, PublicKey, TimelineItem};
 pub use post::{Media, Mention, Note, Poll, PollOption, Post, Visibility, post_id};
 pub use state::{Reactions, State, Status};

@@ -82,6 +82,9 @@ pub struct Media {
     pub width: u32,
     /// In pixels; 0 if unknown.
     pub height: u32,
+    /// The point that previews keep in view: x and y from -100 to 100, with 0 at the center.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub focus: Option<[i8; 2]>,
 }
 
 /// A poll.
@@ -96,6 +99,9 @@ pub struct Poll {
     pub ends_ms: Option<u64>,
     /// The number of voters.
     pub voters: u64,
+    /// Whether the options' counts are secret until it closes.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub hides_totals: bool,
 }
 
 /// One option of a poll.
@@ -145,6 +151,12 @@ impl Poll {
     #[must_use]
     pub fn is_closed(&self, now_ms: u64) -> bool {
         self.ends_ms.is_some_and(|end| end <= now_ms)
+    }
+
+    /// Whether the options' counts may be shown.
+    #[must_use]
+    pub fn shows_totals(&self, now_ms: u64) -> bool {
+        !self.hides_totals || self.is_closed(now_ms)
     }
 
     pub(crate) fn has_options_of(&self, other: &Self) -> bool {

@@ -1,7 +1,13 @@
 //! Writes an account's ActivityPub documents.
 
+mod audience;
+mod replies;
+
+pub use audience::Audience;
+pub use replies::{reactions, replies, replies_page};
+
 use crate::delivery::{Action, Target, Task, Verb};
-use crate::{Address, Media, State, Status, Viewer, Visibility, actor_number, may_see, time};
+use crate::{Address, Media, State, Viewer, actor_number, hashtag, html, may_see, time};
 use serde_json::{Value, json};
 
 /// The audience that stands for everyone.
@@ -27,6 +33,7 @@ pub fn document(mut object: Value) -> String {
             "alsoKnownAs": { "@id": "as:alsoKnownAs", "@type": "@id" },
             "blurhash": "toot:blurhash",
             "discoverable": "toot:discoverable",
+            "focalPoint": { "@id": "toot:focalPoint", "@container": "@list" },
             "manuallyApprovesFollowers": "as:manuallyApprovesFollowers",
             "movedTo": { "@id": "as:movedTo", "@type": "@id" },
             "sensitive": "as:sensitive",
@@ -115,6 +122,7 @@ fn attachment(address: &Address, media: &Media, kind: &str) -> Value {
         "url": address.media(&media.location),
         "name": media.description,
         "blurhash": media.blurhash,
+        "focalPoint": media.focus.map(|point| point.map(|it| f64::from(it) / 100.0)),
         "width": (media.width > 0).then_some(media.width),
         "height": (media.height > 0).then_some(media.height),
     })
@@ -124,11 +132,15 @@ fn attachment(address: &Address, media: &Media, kind: &str) -> Value {
 #[must_use]
 pub fn note(state: &State, id: u64, viewer: Viewer<'_>, now_ms: u64) -> Option<Value> {
     let status = state.status_by_id(id).filter(|it| it.is_own && may_see(state, it, viewer))?;
-    let (post, (to, cc)) = (status.post, audience(&status));
+    let (post, origin) = (status.post, &state.address.origin);
+    let (audience, content) = (Audience::of(&state.address, post), html::content(&status, origin));
     let mentions = post.mentions.iter().map(|mention| {
         json!({ "type": "Mention", "href": mention.actor, "name": format!("@{}", mention.handle) })
     });
-    let tags = post.tags.iter().map(|tag| json!({ "type": "Hashtag", "name": format!("#{tag}") }));
+    let names = hashtag::of(post);
+    let tags = names.iter().map(|tag| {
+        json!({ "type": "Hashtag", "href": hashtag::url(origin, tag), "name": format!("#{tag}") })
+    });
     let media = post.media.iter().map(|media| attachment(&state.address, media, "Document"));
     let parent = |uri: &String| state.status(uri).map_or_else(|| uri.clone(), |parent| parent.uri);
     let mut note = json!({
@@ -136,9 +148,10 @@ pub fn note(state: &State, id: u64, viewer: Viewer<'_>, now_ms: u64) -> Option<V
         "type": "Note",
         "url": status.url,
         "attributedTo": status.author,
-        "to": to,
-        "cc": cc,
-        "content": post.html,
+        "to": audience.to,
+        "cc": audience.cc,
+        "audience": audience.group,
+        "content": content,
         "summary": (!post.summary.is_empty()).then_some(&post.summary),
         "sensitive": post.sensitive || !post.summary.is_empty(),
         "inReplyTo": post.in_reply_to.as_ref().map(parent),
@@ -146,13 +159,17 @@ pub fn note(state: &State, id: u64, viewer: Viewer<'_>, now_ms: u64) -> Option<V
         "updated": post.edited_ms.map(time::format),
         "tag": mentions.chain(tags).collect::<Value>(),
         "attachment": media.collect::<Value>(),
+        "replies": replies(state, id, viewer),
+        "likes": reactions(state, id, Verb::Like, viewer),
+        "shares": reactions(state, id, Verb::Announce, viewer),
     });
     if let Some(language) = post.language.as_ref().filter(|language| !language.is_empty()) {
-        note["contentMap"][language] = json!(post.html);
+        note["contentMap"][language] = json!(content);
     }
     if let Some(poll) = state.poll(&status) {
         let options = poll.options.iter().map(|option| {
-            let replies = json!({ "type": "Collection", "totalItems": option.votes });
+            let votes = poll.shows_totals(now_ms).then_some(option.votes);
+            let replies = json!({ "type": "Collection", "totalItems": votes });
             json!({ "type": "Note", "name": option.title, "replies": replies })
         });
         note["type"] = json!("Question");
@@ -162,18 +179,6 @@ pub fn note(state: &State, id: u64, viewer: Viewer<'_>, now_ms: u64) -> Option<V
         note["closed"] = json!(poll.ends_ms.filter(|_| poll.is_closed(now_ms)).map(time::format));
     }
     Some(note)
-}
-
-/// `to` and `cc`.
-fn audience(status: &Status<'_>) -> (Vec<String>, Vec<String>) {
-    let (public, followers) = (PUBLIC.to_owned(), format!("{}/followers", status.author));
-    let mentioned = status.post.mentions.iter().map(|mention| mention.actor.clone());
-    match status.post.visibility {
-        Visibility::Public => (vec![public], mentioned.chain([followers]).collect()),
-        Visibility::Unlisted => (vec![followers], mentioned.chain([public]).collect()),
-        Visibility::Followers => (vec![followers], mentioned.collect()),
-        Visibility::Direct => (mentioned.collect(), Vec::new()),
-    }
 }
 
 /// The `Create` of a rendered post.
@@ -191,6 +196,7 @@ fn wrap(kind: &str, id: &str, object: &Value) -> Value {
         "published": object["published"],
         "to": object["to"],
         "cc": object["cc"],
+        "audience": object["audience"],
         "object": object,
     })
 }
@@ -245,8 +251,9 @@ pub fn task(
     };
     Some(match state.deliveries.task(task)? {
         Task::DeleteActor => simple("Delete", PUBLIC, json!(own)),
-        Task::Delete(post) => {
-            simple("Delete", &to, json!({ "id": address.post(*post), "type": "Tombstone" }))
+        Task::Delete(post) => simple("Delete", &to, tombstone(address, *post)),
+        Task::Retract { post, audience } => {
+            audience.address(simple("Delete", &to, tombstone(address, *post)), target)
         }
         _ if state.is_closed => return None,
         Task::Create(post) => create(&note(state, *post, viewer, now_ms)?),
@@ -286,6 +293,10 @@ pub fn task(
             return None;
         }
     })
+}
+
+fn tombstone(address: &Address, post: u64) -> Value {
+    json!({ "id": address.post(post), "type": "Tombstone" })
 }
 
 /// Derived from the entry alone, so that it survives a restore.

@@ -135,8 +135,9 @@ impl State {
     #[must_use]
     pub fn own_actor(&self) -> Actor {
         let (id, mut profile) = (self.address.actor(), self.profile());
-        profile.summary = html::from_text(&profile.summary, &[]);
-        profile.fields.iter_mut().for_each(|it| it.value = html::from_line(&it.value, &[]));
+        let origin = &self.address.origin;
+        profile.summary = html::from_biography(&profile.summary, origin);
+        profile.fields.iter_mut().for_each(|it| it.value = html::from_field(&it.value, origin));
         Actor {
             handle: self.address.handle(),
             url: self.address.page(),
@@ -183,11 +184,11 @@ impl State {
         self.blocks(actor) || self.has(Kind::Mute, actor)
     }
 
-    /// The post of a home timeline item, unless it is deleted, muted or blocked.
+    /// Whether an actor causes no notifications.
     #[must_use]
-    pub fn shows(&self, item: &TimelineItem) -> Option<Status<'_>> {
-        let is_hidden = item.booster.as_ref().is_some_and(|booster| self.hides(&booster.actor));
-        self.status(&item.uri).filter(|status| !is_hidden && !self.hides(&status.author))
+    pub fn silences(&self, actor: &str) -> bool {
+        let mute = self.item(Kind::Mute, actor);
+        self.blocks(actor) || matches!(mute, Some(Item::Mute(mute)) if !mute.keeps_notifications)
     }
 
     /// An own post.

@@ -57,6 +57,7 @@ impl Picture {
             blurhash: blurhash::encode(4, 4, 16, 16, small.as_raw()).ok(),
             width: image.width(),
             height: image.height(),
+            focus: None,
         };
         Ok(Self { media, bytes })
     }

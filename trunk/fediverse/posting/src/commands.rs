@@ -146,9 +146,9 @@ pub(crate) async fn write_relation(
             _ if id == link.address.actor() => {
                 return Err(ApiError::new(Problem::INVALID, "that is your own account"));
             }
-            Relation::Follow => Item::Follow(Follow { created_ms, handle, accepted: false }),
+            Relation::Follow => Item::Follow(Follow { created_ms, handle, ..Follow::default() }),
             Relation::Block => Item::Block(mark),
-            Relation::Mute => Item::Mute(mark),
+            Relation::Mute => Item::Mute(rhizome_activity::Mute { mark, ..Default::default() }),
         };
         checked(&id, item)?
     } else {

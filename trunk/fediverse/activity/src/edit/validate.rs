@@ -52,9 +52,8 @@ fn check_post(key: &str, post: &Post) -> Result<(), Refusal> {
     within(length, POST_CHARS_MAX, "characters in a post")?;
     within(post.media.len(), MEDIA_MAX, "pictures in a post")?;
     within(post.mentions.len(), MENTIONS_MAX, "mentions in a post")?;
-    check_urls(
-        post.mentions.iter().map(|it| it.actor.as_str()).chain(post.in_reply_to.as_deref()),
-    )?;
+    let mentioned = post.mentions.iter().map(|it| &it.actor);
+    check_urls(mentioned.chain(&post.in_reply_to).chain(&post.group).map(String::as_str))?;
     let Some(poll) = &post.poll else { return Ok(()) };
     within(poll.options.len(), POLL_OPTIONS_MAX, "options in a poll")?;
     let titles: BTreeSet<_> = poll.options.iter().map(|option| option.title.trim()).collect();

@@ -1,10 +1,21 @@
 //! Finds the links, mentions and hashtags of the owner's plain text, and converts it to HTML.
 
 use super::escape;
-use crate::Mention;
 use crate::limits::MENTIONS_MAX;
 use crate::network::{is_name_character, is_web_url};
+use crate::{Mention, Status, hashtag};
+use std::borrow::Cow;
 use std::collections::BTreeSet;
+
+const REL: &str = "nofollow noopener noreferrer";
+
+/// How tokens become links.
+struct Links<'a> {
+    mentions: &'a [Mention],
+    /// The origin of hashtag pages. Stored HTML has none, because an account can move.
+    origin: Option<&'a str>,
+    rel: &'a str,
+}
 
 #[derive(Clone, Copy)]
 enum Token<'a> {
@@ -12,27 +23,57 @@ enum Token<'a> {
     Link(&'a str),
     /// Without the leading `@`.
     Handle(&'a str),
-    /// Without the `#`.
-    Tag(&'a str),
+    /// The `#` as it was typed, and the name.
+    Tag(&'a str, &'a str),
 }
 
 /// Paragraphs with line breaks, in which URLs and the given mentions are links.
 #[must_use]
 pub fn from_text(text: &str, mentions: &[Mention]) -> String {
+    paragraphs(text, &Links { mentions, origin: None, rel: REL })
+}
+
+/// The HTML that readers get. The hashtags of a post written as text link to pages at `origin`.
+#[must_use]
+pub fn content<'a>(status: &Status<'a>, origin: &str) -> Cow<'a, str> {
+    let post = status.post;
+    if !post.text.contains(hashtag::SIGNS) || post.html != from_text(&post.text, &post.mentions) {
+        return Cow::Borrowed(&post.html);
+    }
+    let links = Links { mentions: &post.mentions, origin: Some(origin), rel: REL };
+    Cow::Owned(paragraphs(&post.text, &links))
+}
+
+pub(crate) fn from_biography(text: &str, origin: &str) -> String {
+    paragraphs(text, &Links { mentions: &[], origin: Some(origin), rel: REL })
+}
+
+/// With `rel="me"`, by which the linked site verifies that the profile is its owner's.
+pub(crate) fn from_field(text: &str, origin: &str) -> String {
+    line(text, &Links { mentions: &[], origin: Some(origin), rel: &format!("me {REL}") })
+}
+
+fn paragraphs(text: &str, links: &Links<'_>) -> String {
     let text = text.replace("\r\n", "\n");
     let paragraphs = text.split("\n\n").map(str::trim).filter(|it| !it.is_empty());
-    let convert = |it| ["<p>", &from_line(it, mentions).replace('\n', "<br>"), "</p>"].concat();
+    let convert = |it| ["<p>", &line(it, links).replace('\n', "<br>"), "</p>"].concat();
     paragraphs.map(convert).collect()
 }
 
-pub(crate) fn from_line(text: &str, mentions: &[Mention]) -> String {
-    let convert = |token| match token {
-        Token::Text(text) => escape(text),
-        Token::Tag(tag) => format!("#{tag}"),
-        Token::Link(url) => {
-            format!(r#"<a href="{0}" rel="nofollow noopener noreferrer">{0}</a>"#, escape(url))
+fn line(text: &str, links: &Links<'_>) -> String {
+    let convert = |token| match (token, links.origin) {
+        (Token::Text(text), _) => escape(text),
+        (Token::Tag(sign, tag), None) => format!("{sign}{tag}"),
+        (Token::Tag(sign, tag), Some(origin)) => {
+            let start = format!(r#"<a href="{}""#, escape(&hashtag::url(origin, tag)));
+            format!(r#"{start} class="mention hashtag" rel="tag">{sign}<span>{tag}</span></a>"#)
         }
-        Token::Handle(handle) => link_mention(handle, mentions).unwrap_or(format!("@{handle}")),
+        (Token::Link(url), _) => {
+            format!(r#"<a href="{0}" rel="{1}">{0}</a>"#, escape(url), links.rel)
+        }
+        (Token::Handle(handle), _) => {
+            link_mention(handle, links.mentions).unwrap_or(format!("@{handle}"))
+        }
     };
     tokens(text).into_iter().map(convert).collect()
 }
@@ -57,7 +98,7 @@ pub fn handles(text: &str) -> BTreeSet<&str> {
 /// The distinct hashtags of a text.
 #[must_use]
 pub fn tags(text: &str) -> Vec<String> {
-    let tag = |token| if let Token::Tag(tag) = token { Some(tag) } else { None };
+    let tag = |token| if let Token::Tag(_, tag) = token { Some(tag) } else { None };
     let distinct: BTreeSet<_> = tokens(text).into_iter().filter_map(tag).collect();
     distinct.into_iter().take(MENTIONS_MAX).map(str::to_owned).collect()
 }
@@ -85,9 +126,9 @@ fn token_at(text: &str) -> Option<(Token<'_>, usize)> {
         let handle = handle.trim_end_matches(['.', '-', '@']);
         return (!handle.is_empty()).then_some((Token::Handle(handle), handle.len() + 1));
     }
-    if let Some(rest) = text.strip_prefix('#') {
-        let tag = rest.split(|it: char| !it.is_alphanumeric() && it != '_').next()?;
-        return tag.contains(char::is_alphabetic).then_some((Token::Tag(tag), tag.len() + 1));
+    if let Some(rest) = text.strip_prefix(hashtag::SIGNS) {
+        let (sign, tag) = (&text[..text.len() - rest.len()], hashtag::name_at(rest)?);
+        return Some((Token::Tag(sign, tag), sign.len() + tag.len()));
     }
     text.strip_prefix("http")?;
     let word = text.split(|it: char| it.is_whitespace() || "<>\"".contains(it)).next()?;

@@ -80,7 +80,8 @@ pub fn moved(state: &State, from: &str, target: &Actor, now_ms: u64) -> Vec<Chan
     if !is_alias || !state.has(Kind::Follow, from) {
         return Vec::new();
     }
-    let follow = Follow { created_ms: now_ms, handle: target.handle.clone(), accepted: false };
+    let (old, handle) = (state.follow(from).cloned().unwrap_or_default(), target.handle.clone());
+    let follow = Follow { created_ms: now_ms, handle, accepted: false, ..old };
     let mut edits = vec![
         Edit::put(&target.id, Item::Follow(follow), now_ms),
         Edit::delete(Kind::Follow, from, now_ms),

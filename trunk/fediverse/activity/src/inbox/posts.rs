@@ -90,6 +90,8 @@ fn create(state: &State, incoming: &Incoming, now_ms: u64) -> Result<Vec<Change>
     }
     if is_mention {
         changes.extend(notify(state, NotificationKind::Mention, author, Some(uri)));
+    } else if crate::timeline::is_subscribed(state, note) {
+        changes.extend(notify(state, NotificationKind::Status, author, Some(uri)));
     }
     if is_mention && is_followed && state.entry(Kind::Received, uri).is_none() {
         let item = Item::Received(Box::new(state.feed.note(uri).unwrap_or(note).clone()));

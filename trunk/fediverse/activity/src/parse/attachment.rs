@@ -46,6 +46,7 @@ pub(super) fn media(object: &Value) -> Option<Media> {
         blurhash: Some(text(object, "blurhash", NAME_CHARS_MAX)).filter(|it| !it.is_empty()),
         width: pixels("width"),
         height: pixels("height"),
+        focus: None,
     })
 }
 

@@ -121,5 +121,11 @@ fn poll(object: &Value) -> Option<Poll> {
     let voters = count(&object["votersCount"]).unwrap_or(options.iter().map(|it| it.votes).sum());
     let closed = instant(&object["closed"]).or((object["closed"] == true).then_some(0));
     let ends_ms = closed.or(instant(&object["endTime"]));
-    (!options.is_empty()).then_some(Poll { options, multiple, ends_ms, voters })
+    (!options.is_empty()).then_some(Poll {
+        options,
+        multiple,
+        ends_ms,
+        voters,
+        hides_totals: false,
+    })
 }

@@ -81,14 +81,14 @@ pub(super) fn relate(call: &Call<'_>, id: &str, verb: &str) -> Result<Value, Fai
     let (created_ms, is_on) = (clock::now_ms(), !verb.starts_with("un"));
     match verb {
         "follow" | "unfollow" => {
-            let follow = Follow { created_ms, handle, accepted: false };
+            let follow = Follow { created_ms, handle, ..Follow::default() };
             call.toggle(actor, Item::Follow(follow), is_on)?;
         }
         "mute" if call.params.number("duration") > Some(0) => {
             return Err(Failure::invalid("This server does not support timed mutes"));
         }
         "block" | "unblock" => call.toggle(actor, Item::Block(mark()), is_on)?,
-        "mute" | "unmute" => call.toggle(actor, Item::Mute(mark()), is_on)?,
+        "mute" | "unmute" => call.toggle(actor, Item::Mute(Default::default()), is_on)?,
         "authorize" => {
             let approved = Follower { approved: true, ..follower.ok_or_else(Failure::not_found)? };
             call.write(Kind::Follower, actor, Some(Item::Follower(approved)))?;

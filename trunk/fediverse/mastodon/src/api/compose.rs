@@ -126,6 +126,7 @@ fn poll(params: &Params) -> Result<Option<Poll>, Failure> {
         multiple: params.is_set("poll[multiple]"),
         ends_ms: Some(clock::now_ms() + seconds * 1_000),
         voters: 0,
+        hides_totals: params.is_set("poll[hide_totals]"),
     }))
 }
 

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 pub(super) fn home(call: &Call<'_>) -> Reply {
     let state = &*call.account.state()?;
     Ok(page(call, &state.feed.home, |id, item| {
-        state.shows(item).and_then(|_| entities::item(state, id, item))
+        rhizome_activity::timeline::home(state, id).and_then(|_| entities::item(state, id, item))
     }))
 }
 
@@ -73,7 +73,7 @@ fn render_notification(state: &State, id: u64, event: &Notification) -> Option<V
     if let Some(uri) = &event.post {
         body["status"] = entities::status(state, &state.status(uri)?)?;
     }
-    (!state.hides(&event.actor)).then_some(body)
+    (!state.silences(&event.actor)).then_some(body)
 }
 
 pub(super) fn dismiss(call: &Call<'_>, id: Option<u64>) -> Result<Value, Failure> {

@@ -178,7 +178,8 @@ fn post(item: &ImportedItem) -> Result<Post, &'static str> {
         votes: if let Some(Field::Int(it)) = choice.get("votes") { it.unsigned_abs() } else { 0 },
     }));
     let voters = options.iter().map(|option| option.votes).fold(0, u64::saturating_add);
-    let poll = Poll { options, multiple: false, ends_ms: Some(created_ms), voters };
+    let poll =
+        Poll { options, multiple: false, ends_ms: Some(created_ms), voters, ..Poll::default() };
     Ok(Post {
         text: text(fields, "text").unwrap_or_default(),
         summary: text(fields, "contentWarning").unwrap_or_default(),
