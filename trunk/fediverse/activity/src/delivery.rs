@@ -79,6 +79,8 @@ pub enum Task {
     FetchBoosted(Booster),
     /// Follows the target instead of this actor, if the target names it as an alias.
     FetchMoved(String),
+    /// Checks a relayed change at the target, whose server was down when the change arrived.
+    CheckRelayed(crate::inbox::Relay),
 }
 
 /// An activity that can be undone.

@@ -1,5 +1,6 @@
 //! Sanitizes remote HTML, and converts the owner's plain text to HTML.
 
+mod blocks;
 mod text;
 
 pub use text::{content, from_text, handles, tags};
@@ -13,7 +14,16 @@ use std::sync::LazyLock;
 /// The work of an HTML parser is quadratic in the number of misnested elements.
 const ELEMENTS_MAX: usize = 512;
 
-static SANITIZER: LazyLock<Builder<'static>> = LazyLock::new(|| {
+static SANITIZER: LazyLock<Builder<'static>> = LazyLock::new(sanitizer);
+
+/// Also keeps the elements that become paragraphs.
+static BLOCK_SANITIZER: LazyLock<Builder<'static>> = LazyLock::new(|| {
+    let mut builder = sanitizer();
+    builder.add_tags(blocks::elements());
+    builder
+});
+
+fn sanitizer() -> Builder<'static> {
     let set = |words: &'static str| words.split(' ').collect::<HashSet<_>>();
     let classes = set("h-card u-url mention hashtag ellipsis invisible");
     let mut builder = Builder::new();
@@ -26,18 +36,25 @@ static SANITIZER: LazyLock<Builder<'static>> = LazyLock::new(|| {
         .url_relative(UrlRelative::Deny)
         .link_rel(Some("nofollow noopener noreferrer"));
     builder
-});
+}
 
-/// Reduces HTML to Mastodon's elements and to `http(s)` links. Very long input is cut.
+/// Reduces HTML to Mastodon's elements and to `http(s)` links. Headings and other blocks become
+/// paragraphs. Very long input is cut.
 #[must_use]
 pub fn sanitize(html: &str) -> String {
     let html = &html[..html.floor_char_boundary(HTML_BYTES_MAX)];
     let opens = |at: &usize| !["</", "<br>", "<br "].iter().any(|it| html[*at..].starts_with(it));
     let end = html.match_indices('<').map(|(at, _)| at).filter(opens).nth(ELEMENTS_MAX);
     let html = &html[..end.unwrap_or(html.len())];
-    let clean = SANITIZER.clean(html).to_string();
     // The parser repeats unclosed elements in each paragraph.
-    if clean.len() > 2 * HTML_BYTES_MAX { Builder::empty().clean(html).to_string() } else { clean }
+    let is_inflated = |clean: &str| clean.len() > 2 * HTML_BYTES_MAX;
+    let mut clean = BLOCK_SANITIZER.clean(html).to_string();
+    if !is_inflated(&clean)
+        && let Some(paragraphs) = blocks::to_paragraphs(&clean)
+    {
+        clean = blocks::without_empty_paragraphs(&SANITIZER.clean(&paragraphs).to_string());
+    }
+    if is_inflated(&clean) { Builder::empty().clean(html).to_string() } else { clean }
 }
 
 /// Escapes text for an element or a quoted attribute.

@@ -2,9 +2,11 @@
 
 mod follows;
 mod posts;
+mod relay;
 
 pub use follows::moved;
 pub use posts::{fetched, post};
+pub use relay::{Origin, Relay, gone};
 
 use crate::delivery::{Task, Verb};
 use crate::limits::TASKS_MAX;
@@ -20,8 +22,8 @@ pub enum Rejection {
     Excess,
 }
 
-/// The changes for an activity that `sender` signed. Posts go to [`post`] once they are parsed or
-/// fetched, and reports go to the operator.
+/// The changes for an activity that `sender` signed. Posts go to [`post`] once they are parsed,
+/// other accounts' activities go to [`Relay`], and reports go to the operator.
 ///
 /// # Errors
 ///

@@ -26,6 +26,7 @@ pub mod signature;
 mod state;
 #[cfg(test)]
 mod tests;
+pub mod thread;
 pub mod time;
 pub mod timeline;
 

@@ -26,6 +26,14 @@ pub const STRANGER_MENTIONS_MAX: usize = 20;
 pub const REACTIONS_MAX: usize = 10_000;
 /// Unfinished tasks at which other servers can add no more.
 pub const TASKS_MAX: usize = 20_000;
+/// The missing ancestors that one refresh of a thread fetches.
+pub const THREAD_ANCESTORS_MAX: usize = 20;
+/// The replies, at any depth, that one refresh of a thread fetches.
+pub const THREAD_REPLIES_MAX: usize = 100;
+/// The pages that are read of one `replies` collection.
+pub const THREAD_PAGES_MAX: usize = 10;
+/// The HTTP requests of one refresh of a thread, with those for authors and redirects.
+pub const THREAD_REQUESTS_MAX: usize = 300;
 /// The body of an inbox request.
 pub const INBOX_BYTES_MAX: usize = 256 << 10;
 /// Remote HTML is cut here before it is parsed.

@@ -56,6 +56,17 @@ pub fn unverified_participant(state: &State, parent: &str, handle: &str) -> Opti
         .map(|it| it.0.to_owned())
 }
 
+/// The id of the cached account with `handle` that takes part in the received post `parent`. A user
+/// and a group can share a handle, so looking it up by name could find the other.
+#[must_use]
+pub fn known_participant(state: &State, parent: &str, handle: &str) -> Option<String> {
+    let parent = state.status(parent).filter(|it| !it.is_own)?;
+    let mentioned = parent.post.mentions.iter().map(|it| &it.actor);
+    let mut all = [&parent.author].into_iter().chain(mentioned).chain(&parent.post.group);
+    all.find(|id| state.feed.actor(id).is_some_and(|it| it.handle.eq_ignore_ascii_case(handle)))
+        .cloned()
+}
+
 /// Whether a fetched actor confirms the name in a handle that was derived from its id.
 #[must_use]
 pub fn confirms(actor: &Actor, handle: &str) -> bool {

@@ -5,11 +5,15 @@
 mod activity;
 mod actor;
 mod attachment;
+mod collection;
+mod host_meta;
 mod note;
 
-pub use activity::{Activity, Body, Reference, activity};
+pub use activity::{Activity, Body, Claim, Reference, activity};
 pub use actor::{actor, key_owner, webfinger};
-pub use note::{Incoming, author, note};
+pub use collection::{Page, collection};
+pub use host_meta::host_meta;
+pub use note::{Incoming, author, is_tombstone, note};
 
 use crate::network::is_web_url;
 use crate::time;

@@ -289,7 +289,11 @@ pub fn task(
                 "content": comment,
             })
         }
-        Task::FetchActor | Task::FetchPost(_) | Task::FetchBoosted(_) | Task::FetchMoved(_) => {
+        Task::FetchActor
+        | Task::FetchPost(_)
+        | Task::FetchBoosted(_)
+        | Task::FetchMoved(_)
+        | Task::CheckRelayed(_) => {
             return None;
         }
     })

@@ -1,5 +1,9 @@
 //! Plans and folds of whole exchanges.
 
+mod parsing;
+mod relays;
+mod threads;
+
 use crate::delivery::{self, Outcome};
 use crate::inbox::Rejection;
 use crate::time::{DAY_MS, HOUR_MS, MINUTE_MS};

@@ -187,10 +187,17 @@ fn plan(state: &State, edit: &Edit, now_ms: u64) -> Result<Vec<Change>, ApiError
 
 /// Looks among the known accounts first, so that one on a dead server can be unfollowed.
 async fn resolve(account: &Account, name: &str) -> Result<Response, ApiError> {
-    let known = known_actor(&*account.state()?, name);
-    let found = match known {
-        None => account.resolve_actor(name).await?.map(|actor| (actor.id, actor.handle)),
-        known => known,
+    let state = account.state()?;
+    let known = known_actor(&state, name);
+    // A user who shares a group's handle comes first.
+    let is_group = |(id, _): &(String, String)| {
+        id != name && state.feed.actor(id).is_some_and(|actor| actor.is_group)
+    };
+    let is_certain = known.as_ref().is_some_and(|it| !is_group(it));
+    drop(state);
+    let found = match is_certain {
+        true => known,
+        false => account.resolve_actor(name).await?.map(|it| (it.id, it.handle)).or(known),
     };
     let unknown = || ApiError::new(Problem::UNKNOWN_NAME, format!("cannot find account {name}"));
     found.map(|(id, handle)| Response::Actor { id, handle }).ok_or_else(unknown)

@@ -13,6 +13,8 @@ mod log;
 mod lookup;
 mod outbound;
 mod quota;
+mod refresh;
+mod relay;
 mod reports;
 mod routes;
 mod slots;
@@ -36,6 +38,7 @@ pub fn register(features: &mut Features) {
     features.add_state(directory::Cache::default());
     features.add_state(keys::InstanceKey::default());
     features.add_state(outbound::Outbound::default());
+    features.add_state(refresh::Permits::default());
     features.add_state(routes::Admission::default());
     features.add_hook(Hook);
     rhizome_node::add_methods! { features;

@@ -11,7 +11,7 @@ use crate::{Reactions, State, Status, TimelineItem, Viewer, Visibility, edit, ma
 use std::collections::BTreeMap;
 
 /// The ancestors that are fetched beyond a post's parent.
-const ANCESTORS_MAX: u8 = 3;
+pub(super) const ANCESTORS_MAX: u8 = 3;
 
 /// The changes for a created (`is_new`) or updated post.
 ///
@@ -46,9 +46,15 @@ pub fn fetched(
     note: &Note,
     now_ms: u64,
 ) -> Vec<Change> {
-    if state.blocks(&author.id) || !is_storable(state, note) {
+    // A blocked author's post stays hidden. As a parent, it shows whom a reply addresses.
+    let is_unwanted = state.blocks(&author.id) && !matches!(task, Task::FetchPost(_));
+    if is_unwanted || !is_storable(state, note) {
         return Vec::new();
     }
+    let note = &match task {
+        Task::FetchBoosted(by) => shared_by(state, note, &by.actor),
+        _ => note.clone(),
+    };
     let mut changes = [remember(state, author, now_ms), store(state, note, now_ms)].concat();
     changes.extend(match task {
         Task::FetchBoosted(by) if note.post.visibility.is_open() => boost(state, by, &note.uri),
@@ -56,6 +62,16 @@ pub fn fetched(
         _ => None,
     });
     changes
+}
+
+/// A post that `sender` passes on. If that is a group, a post without `audience` belongs to it.
+pub(super) fn shared_by(state: &State, note: &Note, sender: &str) -> Note {
+    let mut note = note.clone();
+    let is_group = state.feed.actor(sender).is_some_and(|actor| actor.is_group);
+    if is_group && state.has(Kind::Follow, sender) {
+        note.post.group.get_or_insert_with(|| sender.to_owned());
+    }
+    note
 }
 
 fn is_storable(state: &State, note: &Note) -> bool {

@@ -1,8 +1,9 @@
 //! The activities that an inbox handles.
 
 use super::note::is_post;
-use super::{TEXT_CHARS_MAX, all, first, id, owned_id, text, types};
+use super::{TEXT_CHARS_MAX, actor, all, first, has_type, id, owned_id, text, types};
 use crate::delivery::Verb;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 const REPORTED_MAX: usize = 10;
@@ -44,8 +45,28 @@ pub enum Body<'a> {
     Move(&'a str),
     /// A report on accounts and posts, with a comment.
     Flag(Vec<String>, String),
+    /// An `Announce` of an activity, by which a group relays a change to this object.
+    Wrapped(Claim, &'a str),
+    /// A vote, or another activity that a group relays. It needs no request and no storage.
+    Ignored,
     /// An unsupported type.
     Other,
+}
+
+/// What an activity states about its object.
+#[derive(Clone, Copy, Debug, Deserialize, Eq, PartialEq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Claim {
+    /// The post is new.
+    Created,
+    /// The post is new, and the group that relays it shares it.
+    Announced,
+    /// The post was edited.
+    Updated,
+    /// The post was deleted.
+    Deleted,
+    /// The actor was changed or deleted.
+    Actor,
 }
 
 /// An earlier activity, embedded or given by its id.
@@ -57,6 +78,21 @@ pub struct Reference<'a> {
     pub verb: Option<Verb>,
     /// Its object, if it is embedded.
     pub object: Option<&'a str>,
+}
+
+impl<'a> Activity<'a> {
+    /// The statement that the object's origin can confirm, and the object's id.
+    #[must_use]
+    pub fn claim(&self) -> Option<(Claim, &'a str)> {
+        match self.body {
+            Body::Post { object, is_new: true } => Some((Claim::Created, id(object)?)),
+            Body::Post { object, is_new: false } => Some((Claim::Updated, id(object)?)),
+            Body::Delete(uri) => Some((Claim::Deleted, uri)),
+            Body::UpdateActor | Body::DeleteActor => Some((Claim::Actor, self.actor)),
+            Body::Wrapped(claim, url) => Some((claim, url)),
+            _ => None,
+        }
+    }
 }
 
 /// `None` if the type, the actor or a required object is missing.
@@ -79,6 +115,9 @@ pub fn activity(value: &Value) -> Option<Activity<'_>> {
             Body::Post { object, is_new: name == "Create" }
         }
         "Delete" => Body::Delete(id(object)?),
+        "Announce" if is_activity(object) => wrapped(object).unwrap_or(Body::Ignored),
+        "Dislike" => Body::Ignored,
+        "Undo" if has_type(object, &["Dislike"]) => Body::Ignored,
         "Undo" => Body::Undo(reference),
         name @ ("Accept" | "Reject") => Body::Respond(name == "Accept", reference),
         "Flag" => Body::Flag(
@@ -91,6 +130,24 @@ pub fn activity(value: &Value) -> Option<Activity<'_>> {
         },
     };
     Some(Activity { id: id(&value["id"]).unwrap_or_default(), actor, body })
+}
+
+/// Whether the object of an `Announce` is an embedded activity, and not a boosted post.
+fn is_activity(object: &Value) -> bool {
+    let is_named = has_type(object, &["Create", "Update", "Delete", "Like", "Dislike", "Undo"]);
+    let has_parts = !object["actor"].is_null() && !object["object"].is_null();
+    !is_post(object) && (is_named || has_parts)
+}
+
+fn wrapped(inner: &Value) -> Option<Body<'_>> {
+    let object = first(&inner["object"]);
+    let (claim, url) = match types(inner).next()? {
+        // A moderator edits the group's profile.
+        "Update" if has_type(object, &actor::TYPES) => (Claim::Actor, id(object)?),
+        "Create" | "Update" | "Delete" => activity(inner)?.claim()?,
+        _ => return None,
+    };
+    Some(Body::Wrapped(if claim == Claim::Created { Claim::Announced } else { claim }, url))
 }
 
 fn verb(activity: &Value) -> Option<Verb> {

@@ -7,10 +7,13 @@ use crate::network::{host, is_name, is_same_origin, split_handle};
 use crate::{Actor, Field, Profile, PublicKey};
 use serde_json::Value;
 
-const TYPES: [&str; 5] = ["Person", "Service", "Application", "Group", "Organization"];
+pub(super) const TYPES: [&str; 5] = ["Person", "Service", "Application", "Group", "Organization"];
 
 /// Of an actor's keys, fields and aliases.
 const LIST_MAX: usize = 8;
+
+/// One handle can name a user and a group.
+const NAMESAKES_MAX: usize = 2;
 
 /// Enough for 8,192 bits.
 const PEM_CHARS_MAX: usize = 2_048;
@@ -67,11 +70,14 @@ pub fn key_owner(object: &Value) -> Option<&str> {
     id(&object["owner"]).or(id(&object["controller"])).filter(|_| !has_type(object, &TYPES))
 }
 
-/// The actor id in a WebFinger response, and the handle that it calls canonical.
+/// The one or two actor ids in a WebFinger response, and the handle that it calls canonical.
 #[must_use]
-pub fn webfinger(response: &Value) -> Option<(String, Option<String>)> {
+pub fn webfinger(response: &Value) -> Option<(Vec<String>, Option<String>)> {
     let is_actor = |link: &&Value| link["rel"] == "self" && string(link, "type").contains("+json");
-    let actor = all(&response["links"]).iter().filter(is_actor).find_map(owned_id)?;
+    let links = all(&response["links"]).iter().filter(is_actor);
+    let mut actors: Vec<_> = links.filter_map(owned_id).collect();
+    actors.dedup();
+    actors.truncate(NAMESAKES_MAX);
     let subject = split_handle(string(response, "subject"));
-    Some((actor, subject.map(|(name, domain)| format!("{name}@{domain}"))))
+    (!actors.is_empty()).then(|| (actors, subject.map(|(name, domain)| format!("{name}@{domain}"))))
 }

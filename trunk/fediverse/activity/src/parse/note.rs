@@ -32,6 +32,12 @@ pub fn author(object: &Value) -> Option<&str> {
     id(&object["attributedTo"]).filter(|author| is_same_origin(author, own))
 }
 
+/// Whether an object stands for a deleted one.
+#[must_use]
+pub fn is_tombstone(object: &Value) -> bool {
+    has_type(object, &["Tombstone"])
+}
+
 pub(super) fn is_post(object: &Value) -> bool {
     has_type(object, &NOTE_TYPES) || has_type(object, &LINKED_TYPES)
 }

@@ -2,6 +2,7 @@
 
 use super::cache::{self, Loaded};
 use super::directory::{self, Listing, Stage};
+use super::refresh::{self, Scope};
 use super::{SigningKey, delivery, life_cycle, lookup, quota, reports, store};
 use futures_util::future::BoxFuture;
 use rhizome_activity::{Actor, Address, Change, Edit, Item, Post, Refusal, State, edit};
@@ -191,7 +192,8 @@ impl Account {
         Box::pin(lookup::compose(self, post))
     }
 
-    /// Finds and caches an actor by its handle or URL.
+    /// Finds and caches an actor by its handle or URL. If a user and a group share the handle,
+    /// `NAME@DOMAIN` is the user and `!NAME@DOMAIN` the group.
     ///
     /// # Errors
     ///
@@ -201,6 +203,30 @@ impl Account {
         query: &'a str,
     ) -> BoxFuture<'a, Result<Option<Actor>, ApiError>> {
         Box::pin(lookup::actor(self, query))
+    }
+
+    /// Like [`Account::resolve_actor`], but returns both a user and a group, in that order.
+    ///
+    /// # Errors
+    ///
+    /// Fails if their server is unreachable.
+    pub fn resolve_actors<'a>(
+        &'a self,
+        query: &'a str,
+    ) -> BoxFuture<'a, Result<Vec<Actor>, ApiError>> {
+        Box::pin(lookup::actors(self, query, lookup::Wanted::All))
+    }
+
+    /// Fetches a received post's text, counts and poll again, at most every ten seconds. Waits up
+    /// to five seconds; a remote failure leaves the post as it is.
+    pub fn refresh_post(&self, id: u64) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(refresh::run(self, id, Scope::Post))
+    }
+
+    /// Fetches a post's missing ancestors and its replies, at most once a minute. Waits up to five
+    /// seconds, and continues in the background; a remote failure leaves the thread incomplete.
+    pub fn refresh_thread(&self, id: u64) -> BoxFuture<'_, Result<(), ApiError>> {
+        Box::pin(refresh::run(self, id, Scope::Thread))
     }
 
     /// Finds and caches a post by its URL, and returns its id.

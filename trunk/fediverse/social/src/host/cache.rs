@@ -2,6 +2,7 @@
 
 use super::keys::SigningKey;
 use super::log::Log;
+use super::refresh::Refreshes;
 use lru::LruCache;
 use rhizome_home::blocking::lock;
 use rhizome_node::Node;
@@ -18,6 +19,7 @@ pub(super) struct Cache(Mutex<LruCache<String, Arc<Loaded>>>);
 pub(super) struct Loaded {
     pub(super) log: Log,
     pub(super) key: OnceLock<Arc<SigningKey>>,
+    pub(super) refreshes: Refreshes,
 }
 
 impl Default for Cache {
@@ -42,7 +44,11 @@ pub(super) fn get(node: &Node, id: &str) -> Arc<Loaded> {
         return Arc::clone(loaded);
     }
     evict(&mut all);
-    let loaded = Arc::new(Loaded { log: detached(node, id), key: OnceLock::new() });
+    let loaded = Arc::new(Loaded {
+        log: detached(node, id),
+        key: OnceLock::new(),
+        refreshes: Refreshes::default(),
+    });
     all.put(id.to_owned(), Arc::clone(&loaded));
     loaded
 }

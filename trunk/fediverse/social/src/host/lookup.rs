@@ -8,6 +8,14 @@ use rhizome_activity::limits::MENTIONS_MAX;
 use rhizome_activity::{Actor, Mention, Post, Refusal, Visibility, html, inbox, mentions, network};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
+use std::cmp::Reverse;
+
+/// Which of the actors with one handle a caller needs.
+#[derive(Clone, Copy, Eq, PartialEq)]
+pub(super) enum Wanted {
+    First,
+    All,
+}
 
 pub(super) async fn compose(account: &Account, post: &mut Post) -> Result<(), ApiError> {
     let handles: Vec<_> =
@@ -42,11 +50,17 @@ async fn mention(
         return Ok(Some(known.clone()));
     }
     let is_optional = post.visibility != Visibility::Direct;
-    let participant = match &post.in_reply_to {
-        Some(parent) => mentions::unverified_participant(&*account.state()?, parent, &handle),
-        None => None,
+    let (participant, known) = match &post.in_reply_to {
+        Some(parent) => {
+            let state = account.state()?;
+            let known = mentions::known_participant(&state, parent, &handle);
+            (mentions::unverified_participant(&state, parent, &handle), known)
+        }
+        None => (None, None),
     };
-    let found = match actor(account, participant.as_ref().unwrap_or(&handle)).await {
+    let found = match actor(account, participant.as_ref().or(known.as_ref()).unwrap_or(&handle))
+        .await
+    {
         Err(error) if is_optional && error.id == Problem::PEER_UNREACHABLE.id => None,
         found => found?.filter(|actor| participant.is_none() || mentions::confirms(actor, &handle)),
     };
@@ -67,34 +81,90 @@ fn qualify(account: &Account, query: &str) -> String {
 }
 
 pub(super) async fn actor(account: &Account, query: &str) -> Result<Option<Actor>, ApiError> {
-    let (query, state) = (qualify(account, query), account.state()?);
-    let is_meant = |actor: &&Actor| actor.id == query || actor.handle.eq_ignore_ascii_case(&query);
-    let own = state.own_actor();
-    if is_meant(&&own) {
-        return Ok(Some(own));
-    }
-    let cached =
-        state.feed.actors.values().filter(is_meant).max_by_key(|it| it.fetched_ms).cloned();
-    drop(state);
-    if let Some(actor) = &cached
-        && actor.fetched_ms + fetch::ACTOR_AGE_MS_MAX > clock::now_ms()
-    {
-        return Ok(if super::is_blocked(&account.node, &actor.id)? { None } else { cached });
-    }
-    let found = match fetch_actor(&Client::of(account)?, &query).await {
-        Err(Failure::Transient(_)) if cached.is_some() => return Ok(cached),
-        fetched => optional(fetched, &query)?,
-    };
-    let Some(actor) = found else { return Ok(None) };
-    account.append(&mut |state, now_ms| Ok(inbox::remember(state, &actor, now_ms)))?;
-    Ok(Some(actor))
+    Ok(actors(account, query, Wanted::First).await?.into_iter().next())
 }
 
-async fn fetch_actor(client: &Client, query: &str) -> Result<Actor, Failure> {
-    if network::is_web_url(query) {
-        return fetch::actor(client, query).await;
+/// The actors that a handle or URL names, a user before a group. A leading `!` selects the group.
+pub(super) async fn actors(
+    account: &Account,
+    query: &str,
+    wanted: Wanted,
+) -> Result<Vec<Actor>, ApiError> {
+    let group = query.trim().strip_prefix('!');
+    let (query, state) = (qualify(account, group.unwrap_or(query)), account.state()?);
+    let has_kind = |actor: &Actor| actor.is_group || group.is_none();
+    let is_meant = |actor: &&Actor| {
+        has_kind(actor) && (actor.id == query || actor.handle.eq_ignore_ascii_case(&query))
+    };
+    let own = state.own_actor();
+    if is_meant(&&own) {
+        return Ok(vec![own]);
     }
-    fetch::actor(client, &fetch::webfinger(client, query).await?.0).await
+    let mut cached: Vec<_> = state.feed.actors.values().filter(is_meant).cloned().collect();
+    drop(state);
+    // A handle can pass to a new account.
+    cached.sort_by_key(|actor| (actor.is_group, Reverse(actor.fetched_ms)));
+    cached.dedup_by_key(|actor| actor.is_group);
+    // Only WebFinger knows whether a cached actor has a namesake.
+    let is_complete = |first: &Actor| {
+        group.is_some() || first.id == query || (wanted == Wanted::First && !first.is_group)
+    };
+    if cached.first().is_some_and(|first| is_recent(first) && is_complete(first)) {
+        return unblocked(account, cached);
+    }
+    let found = match fetch_actors(account, &Client::of(account)?, &query).await {
+        Err(Failure::Transient(_)) if !cached.is_empty() => return unblocked(account, cached),
+        fetched => optional(fetched, &query)?,
+    };
+    let Some(mut found) = found else {
+        return unblocked(account, cached.into_iter().filter(is_recent).collect());
+    };
+    account.append(&mut |state, now_ms| {
+        Ok(found.iter().flat_map(|actor| inbox::remember(state, actor, now_ms)).collect())
+    })?;
+    found.retain(has_kind);
+    found.sort_by_key(|actor| actor.is_group);
+    found.dedup_by_key(|actor| actor.is_group);
+    unblocked(account, found)
+}
+
+fn is_recent(actor: &Actor) -> bool {
+    actor.fetched_ms + fetch::ACTOR_AGE_MS_MAX > clock::now_ms()
+}
+
+fn unblocked(account: &Account, actors: Vec<Actor>) -> Result<Vec<Actor>, ApiError> {
+    let mut allowed = Vec::new();
+    for actor in actors {
+        if !super::is_blocked(&account.node, &actor.id)? {
+            allowed.push(actor);
+        }
+    }
+    Ok(allowed)
+}
+
+async fn fetch_actors(
+    account: &Account,
+    client: &Client,
+    query: &str,
+) -> Result<Vec<Actor>, Failure> {
+    if network::is_web_url(query) {
+        return Ok(vec![fetch::actor(client, query).await?]);
+    }
+    let (mut found, mut absent) = (Vec::new(), None);
+    for id in fetch::webfinger(client, query).await?.0 {
+        let cached = account.loaded.log.cached().feed.actor(&id).cloned();
+        let cached = cached.filter(|it| is_recent(it) && it.handle.eq_ignore_ascii_case(query));
+        let fetched = match cached {
+            Some(actor) => Ok(actor),
+            None => fetch::actor(client, &id).await,
+        };
+        match fetched {
+            Err(failure @ Failure::Permanent(_)) => absent = Some(failure),
+            // The namesake must not stand in for an actor that is only unreachable.
+            other => found.push(other?),
+        }
+    }
+    absent.filter(|_| found.is_empty()).map_or(Ok(found), Err)
 }
 
 pub(super) async fn post(account: &Account, url: &str) -> Result<Option<u64>, ApiError> {

@@ -19,6 +19,7 @@ use rhizome_net::http::{read_body, root_cause};
 use rhizome_node::{Node, PodError, PodSettings};
 use std::error::Error;
 use std::net::IpAddr;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 use url::{Position, Url};
@@ -44,6 +45,8 @@ pub(super) struct Client {
     key: Arc<SigningKey>,
     key_id: String,
     has_permit: bool,
+    /// The requests that this client and its clones may still send.
+    budget: Option<Arc<AtomicUsize>>,
 }
 
 #[derive(Clone, Debug)]
@@ -82,7 +85,7 @@ pub fn check_settings(settings: &PodSettings) -> Result<(), PodError> {
 impl Client {
     pub(super) fn of(account: &Account) -> Result<Self, ApiError> {
         let (key, key_id) = (account.signing_key()?, render::key_id(&account.address.actor()));
-        Ok(Self { node: account.node.clone(), key, key_id, has_permit: false })
+        Ok(Self { node: account.node.clone(), key, key_id, has_permit: false, budget: None })
     }
 
     /// Signs as the instance actor instead.
@@ -91,13 +94,24 @@ impl Client {
         Ok(Self { key: keys::instance(&self.node)?, key_id, ..self })
     }
 
-    /// For a caller that holds a delivery permit.
+    /// For a caller that holds a permit for deliveries or refreshes.
     pub(super) fn with_permit(self) -> Self {
         Self { has_permit: true, ..self }
     }
 
+    /// Fails every request after the first `requests`. Each redirect and repetition counts.
+    pub(super) fn with_budget(self, requests: usize) -> Self {
+        Self { budget: Some(Arc::new(AtomicUsize::new(requests))), ..self }
+    }
+
     /// A successful response, and its URL after redirects.
     pub(super) async fn get(&self, url: &str, accept: &str) -> Result<(Url, Reply), Failure> {
+        let (url, reply) = self.request(url, accept).await?;
+        if reply.status() == 200 { Ok((url, reply)) } else { Err(Failure::refused(&reply)) }
+    }
+
+    /// Like [`Client::get`], but also returns a response that refuses the request permanently.
+    pub(super) async fn request(&self, url: &str, accept: &str) -> Result<(Url, Reply), Failure> {
         let mut url = Url::parse(url).map_err(Failure::permanent)?;
         for _ in 0..=REDIRECTS_MAX {
             url.set_fragment(None);
@@ -107,14 +121,13 @@ impl Client {
                 200 if reply.body().len() > BODY_BYTES_MAX => {
                     return Err(Failure::permanent("the response is too large"));
                 }
-                200 => return Ok((url, reply)),
                 301..=303 | 307 | 308 => {
                     url = url
                         .join(header(reply.headers(), "location"))
                         .map_err(Failure::permanent)?;
                 }
                 408 | 429 | 500.. => return Err(Failure::Transient(reason)),
-                _ => return Err(Failure::Permanent(reason)),
+                _ => return Ok((url, reply)),
             }
         }
         Err(Failure::permanent("too many redirects"))
@@ -161,6 +174,12 @@ impl Client {
     }
 
     async fn send(&self, url: &Url, request: Request<Vec<u8>>) -> Result<Reply, Failure> {
+        let spend = |left: &AtomicUsize| {
+            left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(1))
+        };
+        if self.budget.as_deref().is_some_and(|left| spend(left).is_err()) {
+            return Err(Failure::Transient("the limit of requests is reached".to_owned()));
+        }
         let (node, host) = (&self.node, url.host_str().unwrap_or_default());
         if directory::domain_of(node, host).is_some() || directory::recent(node)?.serves(node, host)
         {
@@ -251,6 +270,10 @@ async fn resolve(
 impl Failure {
     pub(super) fn permanent(reason: impl std::fmt::Display) -> Self {
         Self::Permanent(reason.to_string())
+    }
+
+    pub(super) fn refused(reply: &Reply) -> Self {
+        Self::Permanent(format!("the server responded with {}", reply.status()))
     }
 
     pub(super) fn explain(&self, subject: &str) -> ApiError {

@@ -6,6 +6,7 @@ mod inbox;
 mod objects;
 
 pub(super) use admission::Admission;
+pub(super) use inbox::within_quota;
 
 use super::Account;
 use super::directory::{self, Stage};

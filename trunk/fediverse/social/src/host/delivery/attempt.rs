@@ -67,6 +67,9 @@ async fn load(
     if account.loaded.log.cached().blocks(url) {
         return Ok(());
     }
+    if let Task::CheckRelayed(relayed) = task {
+        return crate::host::relay::check(account, client, url, relayed).await;
+    }
     if matches!(task, Task::FetchActor | Task::FetchMoved(_)) {
         let actor = fetch::actor(client, url).await?;
         return Ok(account.append(&mut |state, now_ms| match task {

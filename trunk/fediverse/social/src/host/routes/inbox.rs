@@ -1,14 +1,14 @@
 //! An account's inbox. It responds with 202 only once the activity's effect is stored.
 
 use super::{Refusal, admission, blocked, excess, not_found, open_account, refusal, unavailable};
-use crate::host::outbound::{Client, Failure};
-use crate::host::{Account, fetch, is_blocked, reports};
+use crate::host::outbound::Client;
+use crate::host::{Account, is_blocked, relay, reports};
 use axum::body::{Body, Bytes, HttpBody, to_bytes};
 use axum::extract::{self, Path, Request};
 use axum::http::StatusCode;
-use rhizome_activity::inbox::{self, Rejection};
+use rhizome_activity::inbox::{self, Rejection, Relay};
 use rhizome_activity::limits::INBOX_BYTES_MAX;
-use rhizome_activity::parse::{self, Activity, Incoming};
+use rhizome_activity::parse::{self, Activity};
 use rhizome_activity::{Actor, Change, Item, State};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
@@ -43,6 +43,10 @@ pub(super) async fn receive(
     if is_blocked(&node, activity.actor)? {
         return Err(blocked());
     }
+    // A group relays every vote. Nothing depends on them, so neither key nor state is read.
+    if matches!(activity.body, parse::Body::Ignored) {
+        return Ok(StatusCode::ACCEPTED);
+    }
     let stored = {
         let _turn = admission::turn(&account).await;
         let state = account.state()?;
@@ -52,7 +56,10 @@ pub(super) async fn receive(
         {
             return Ok(StatusCode::ACCEPTED);
         }
-        state.feed.actor(activity.actor).cloned()
+        // A forwarded activity is signed by another account than its actor.
+        let has_key = |actor: &&Actor| actor.keys.iter().any(|key| key.id == claim.key_id);
+        let presumed = state.feed.actor(activity.actor).filter(has_key);
+        presumed.or_else(|| state.feed.actors.values().find(has_key)).cloned()
     };
     let sender = admission::signer(&account, &claim, stored).await?;
     handle(&account, &sender, &activity).await.map(|()| StatusCode::ACCEPTED)
@@ -72,13 +79,15 @@ async fn handle(account: &Account, sender: &Actor, activity: &Activity<'_>) -> R
     if can_grow && is_closed_to(account, sender) {
         return Err(excess());
     }
+    let relayed = Relay::of(&account.loaded.log.cached(), &sender.id, activity);
+    if let Some((relayed, url)) = relayed {
+        return check(account, sender, &relayed, url).await;
+    }
     match &activity.body {
         parse::Body::Post { object, is_new } => {
-            let Some((author, post)) = authentic(account, sender, object).await? else {
-                return Ok(());
-            };
+            let Some(post) = parse::note(object, sender, clock::now_ms()) else { return Ok(()) };
             let _turn = admission::turn(account).await;
-            commit(account, &|state, now_ms| inbox::post(state, &author, &post, *is_new, now_ms))
+            commit(account, &|state, now_ms| inbox::post(state, sender, &post, *is_new, now_ms))
         }
         // An account's own blocks do not keep reports about it from the operator.
         parse::Body::Flag(objects, comment) => {
@@ -97,22 +106,27 @@ fn is_closed_to(account: &Account, sender: &Actor) -> bool {
     bytes > UNCHARGED_BYTES_MAX + 3 * state.entry_bytes && state.follow(&sender.id).is_none()
 }
 
-/// The embedded post if its author signed it, and otherwise the post at its id.
-async fn authentic(
+/// Applies what the origin serves at `url`, or postpones that while the origin is down.
+async fn check(
     account: &Account,
     sender: &Actor,
-    object: &Value,
-) -> Result<Option<(Actor, Incoming)>, Refusal> {
+    relayed: &Relay,
+    url: &str,
+) -> Result<(), Refusal> {
     if account.loaded.log.cached().blocks(&sender.id) {
         return Err(blocked());
     }
-    if let Some(post) = parse::note(object, sender, clock::now_ms()) {
-        return Ok(Some((sender.clone(), post)));
+    let origin = relay::origin(account, &Client::of(account)?, url, relayed).await;
+    let _turn = admission::turn(account).await;
+    if let Ok(origin) = origin {
+        return commit(account, &|state, now_ms| relayed.apply(state, url, &origin, now_ms));
     }
-    match fetch::post(account, &Client::of(account)?, parse::id(object).unwrap_or_default()).await {
-        Err(Failure::Transient(_)) => Err(unavailable()),
-        fetched => Ok(fetched.ok()),
-    }
+    let is_postponed = account.commit(|state, _| {
+        let changes = Vec::from_iter(relayed.postpone(state, url));
+        let is_postponed = !changes.is_empty();
+        Ok((changes, is_postponed))
+    })?;
+    if is_postponed { Ok(()) } else { Err(unavailable()) }
 }
 
 fn commit(
@@ -131,7 +145,7 @@ fn commit(
 }
 
 /// With a full quota, a mention stays in the feed only, and a new follower must try again later.
-fn within_quota(
+pub(in crate::host) fn within_quota(
     account: &Account,
     state: &State,
     mut changes: Vec<Change>,
