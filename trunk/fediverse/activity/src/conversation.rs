@@ -26,16 +26,23 @@ pub fn all(state: &State) -> BTreeMap<u64, Conversation<'_>> {
         note.post.visibility == Visibility::Direct && !state.silences(&note.author)
     });
     let ids: BTreeSet<u64> = sent.chain(received.map(|(id, _)| id)).copied().collect();
-    let (mut roots, mut by_id) = (BTreeMap::new(), BTreeMap::new());
+    let (mut roots, mut by_id) = (BTreeMap::new(), BTreeMap::<u64, Vec<_>>::new());
     for last in ids.into_iter().filter_map(|id| state.status_by_id(id)) {
         let mentioned = last.post.mentions.iter().map(|it| &it.actor);
         let participants: BTreeSet<_> =
             mentioned.chain([&last.author]).filter(|it| **it != own).cloned().collect();
         let start = root(state, &last, &mut roots);
         let id = actor_number(&participants.iter().fold(start, |all, one| all + " " + one));
-        by_id.insert(id, Conversation { id, participants, last });
+        by_id.entry(id).or_default().push(Conversation { id, participants, last });
     }
-    by_id.into_values().map(|it| (it.last.id, it)).collect()
+    by_id.into_values().filter_map(|all| newest(state, all)).map(|it| (it.last.id, it)).collect()
+}
+
+/// The last unanswered post to arrive. Restored and fetched posts arrive after their replies.
+fn newest<'a>(state: &State, all: Vec<Conversation<'a>>) -> Option<Conversation<'a>> {
+    let parents = all.iter().filter_map(|it| state.status(it.last.post.in_reply_to.as_ref()?));
+    let answered: BTreeSet<u64> = parents.map(|parent| parent.id).collect();
+    all.into_iter().max_by_key(|it| (!answered.contains(&it.last.id), it.last.id))
 }
 
 /// The URI at which a post's thread starts, which may be that of a missing post. `known` has the

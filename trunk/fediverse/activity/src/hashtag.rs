@@ -1,8 +1,7 @@
 //! The syntax of hashtags, their comparison, and their pages.
 
-use crate::{Post, html};
+use crate::{Post, html, search};
 use std::borrow::Cow;
-use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 use url::form_urlencoded::byte_serialize;
 
@@ -24,7 +23,7 @@ pub fn name_at(text: &str) -> Option<&str> {
 /// The form in which names are compared: NFKC in lower case, without a leading `#`.
 #[must_use]
 pub fn fold(name: &str) -> String {
-    name.trim_start_matches(SIGNS).nfkc().flat_map(char::to_lowercase).collect()
+    search::fold(name.trim_start_matches(SIGNS))
 }
 
 /// The page of a hashtag.

@@ -22,6 +22,7 @@ pub mod network;
 pub mod parse;
 mod post;
 pub mod render;
+pub mod search;
 pub mod signature;
 mod state;
 #[cfg(test)]

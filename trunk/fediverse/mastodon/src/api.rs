@@ -1,15 +1,23 @@
-//! Authenticates and routes the client API. A token reads and writes only its own account's state.
+//! Authenticates and routes the client API. A token writes only its own account's state, and reads
+//! that and the public posts of its domain.
 
 mod accounts;
+mod adopt;
 mod compose;
+mod conversations;
 mod entities;
 mod instance;
 mod lists;
 mod media;
 mod paging;
+mod reader;
+mod search;
 mod settings;
 mod statuses;
+mod timelines;
+mod unsupported;
 
+use crate::local::Local;
 use crate::oauth::{Client, covers};
 use crate::params::{FORM_BYTES_MAX, Params, header_text};
 use crate::reply::{Failure, Reply, respond};
@@ -33,6 +41,10 @@ struct Call<'a> {
 }
 
 impl Call<'_> {
+    async fn local(&self) -> Result<Local, Failure> {
+        Local::of(&self.account.node, &self.account.address.domain).await
+    }
+
     /// Writes or deletes an entry, and deletes the pictures that it no longer shows.
     fn write(&self, kind: Kind, key: &str, item: Option<Item>) -> Result<(), Failure> {
         let before = self.account.state()?.item(kind, key).map(uploads::files_of);
@@ -68,6 +80,11 @@ pub(crate) async fn serve(State(node): State<Node>, parts: Parts, body: Body) ->
             return Ok(respond(&Client::register(&params)?));
         }
         ("GET", _) if is_omitted_list(path) => return Ok(respond(&json!([]))),
+        ("GET", ["timelines", "public"] | ["timelines", "tag", _])
+            if token.is_empty() || Client::from_id(token).is_some() =>
+        {
+            return timelines::public((&node, &domain), None, &parts, path.get(2).copied()).await;
+        }
         (_, ["streaming" | "push", ..]) => return Err(Failure::not_found()),
         (_, ["notifications", ..]) if is_v2 => return Err(Failure::not_found()),
         _ => {}
@@ -93,9 +110,51 @@ pub(crate) async fn serve(State(node): State<Node>, parts: Parts, body: Body) ->
     let bytes_max = FORM_BYTES_MAX + pictures * picture::INPUT_BYTES_MAX;
     let params = Params::read(&parts, body, bytes_max).await?;
     let call = Call { account, parts: &parts, params };
-    match method {
-        "GET" => read(&call, path).await,
-        _ => Ok(respond(&write(&call, method, path).await?)),
+    dispatch(&call, method, path).await
+}
+
+async fn dispatch(call: &Call<'_>, method: &str, path: &[&str]) -> Reply {
+    if method != "GET" {
+        unsupported::check(path, &call.params)?;
+    }
+    if let ["accounts", id, ..] = path {
+        adopt::account(call, id).await?;
+    }
+    let body = match (method, path) {
+        (_, [noun @ ("statuses" | "polls"), id, rest @ ..]) => {
+            let id = adopt::post(call, id).await?;
+            id.restore(on_post(call, method, noun, id.stored(), rest).await?)
+        }
+        ("GET", _) => return read(call, path).await,
+        _ => write(call, method, path).await?,
+    };
+    Ok(respond(&body))
+}
+
+async fn on_post(
+    call: &Call<'_>,
+    method: &str,
+    noun: &str,
+    id: &str,
+    rest: &[&str],
+) -> Result<Value, Failure> {
+    let state = || call.account.state();
+    if let ("GET", [] | ["context"]) = (method, rest) {
+        let post = statuses::find(&*state()?, id)?.id;
+        match rest {
+            [] => call.account.refresh_post(post).await?,
+            _ => call.account.refresh_thread(post).await?,
+        }
+    }
+    match (method, noun, rest) {
+        ("GET", "statuses", []) => statuses::get(&*state()?, id),
+        ("GET", "statuses", [part]) => statuses::part(&*state()?, id, part),
+        ("GET", "polls", []) => statuses::poll(&*state()?, id),
+        ("PUT", "statuses", []) => compose::edit(call, id).await,
+        ("DELETE", "statuses", []) => compose::delete(call, id),
+        ("POST", "statuses", [action]) => statuses::react(call, id, action),
+        ("POST", "polls", ["votes"]) => statuses::vote(call, id),
+        _ => Err(Failure::not_found()),
     }
 }
 
@@ -103,6 +162,12 @@ async fn read(call: &Call<'_>, path: &[&str]) -> Reply {
     let state = || call.account.state();
     let body = match path {
         ["timelines", "home"] => return lists::home(call),
+        ["timelines", "public"] | ["timelines", "tag", _] => {
+            let (account, tag) = (&call.account, path.get(2).copied());
+            let server = (&account.node, account.address.domain.as_str());
+            return timelines::public(server, Some(account), call.parts, tag).await;
+        }
+        ["conversations"] => return conversations::list(call),
         ["notifications"] => return lists::notifications(call),
         ["favourites"] => return lists::marked(call, Kind::Like),
         ["bookmarks"] => return lists::marked(call, Kind::Bookmark),
@@ -112,22 +177,20 @@ async fn read(call: &Call<'_>, path: &[&str]) -> Reply {
         ["follow_requests"] => {
             return lists::accounts(call, Kind::Follower, |state, it| !state.is_followed_by(it));
         }
-        ["accounts", id, "statuses"] => return lists::statuses(call, id),
+        ["accounts", id, "statuses"] => return lists::statuses(call, id).await,
         ["accounts", id, "followers"] => return lists::graph(call, id, Kind::Follower),
         ["accounts", id, "following"] => return lists::graph(call, id, Kind::Follow),
         ["accounts", "verify_credentials"] => settings::credentials(call)?,
-        ["accounts", "relationships"] => accounts::relationships(call)?,
+        ["accounts", "relationships"] => accounts::relationships(call).await?,
         ["accounts", "lookup"] => accounts::lookup(call).await?,
-        ["accounts", "search"] => accounts::search(call).await?.into(),
+        ["accounts", "search"] => search::accounts(call).await?.into(),
         ["accounts", id] => accounts::get(&*state()?, id)?,
-        ["statuses", id] => statuses::get(&*state()?, id)?,
-        ["statuses", id, part] => statuses::part(&*state()?, id, part)?,
-        ["polls", id] => statuses::poll(&*state()?, id)?,
+        ["tags", name] => timelines::tag(&call.account.address.origin, name)?,
         ["notifications", id] => lists::notification(&*state()?, id)?,
         ["media", id] => media::get(call, id)?,
         ["preferences"] => settings::preferences(call)?,
         ["markers"] => settings::markers(call)?,
-        ["search"] => statuses::search(call).await?,
+        ["search"] => search::all(call).await?,
         _ => return Err(Failure::not_found()),
     };
     Ok(respond(&body))
@@ -136,10 +199,10 @@ async fn read(call: &Call<'_>, path: &[&str]) -> Reply {
 async fn write(call: &Call<'_>, method: &str, path: &[&str]) -> Result<Value, Failure> {
     match (method, path) {
         ("POST", ["statuses"]) => compose::create(call).await,
-        ("PUT", ["statuses", id]) => compose::edit(call, id).await,
-        ("DELETE", ["statuses", id]) => compose::delete(call, id),
-        ("POST", ["statuses", id, action]) => statuses::react(call, id, action),
-        ("POST", ["polls", id, "votes"]) => statuses::vote(call, id),
+        ("POST", ["conversations", id, action @ ("read" | "unread")]) => {
+            conversations::mark(call, id, Some(action))
+        }
+        ("DELETE", ["conversations", id]) => conversations::mark(call, id, None),
         ("POST", ["media"]) => media::create(call).await,
         ("PUT", ["media", id]) => media::describe(call, id),
         ("PATCH", ["accounts", "update_credentials"]) => settings::update_profile(call).await,
@@ -148,7 +211,7 @@ async fn write(call: &Call<'_>, method: &str, path: &[&str]) -> Result<Value, Fa
         ("POST", ["notifications", "clear"]) => lists::dismiss(call, None),
         ("POST", ["notifications", id, "dismiss"]) => lists::dismiss(call, Some(number(id)?)),
         ("POST", ["markers"]) => settings::set_markers(call),
-        ("POST", ["reports"]) => accounts::report(call),
+        ("POST", ["reports"]) => accounts::report(call).await,
         _ => Err(Failure::not_found()),
     }
 }
@@ -157,13 +220,16 @@ async fn write(call: &Call<'_>, method: &str, path: &[&str]) -> Result<Value, Fa
 fn scope(method: &str, path: &[&str]) -> String {
     let noun = match path {
         ["accounts", "verify_credentials"] => return "profile".to_owned(),
+        ["timelines", ..] => return "read:statuses".to_owned(),
         [_, _, "favourite" | "unfavourite"] => "favourites",
         [_, _, "bookmark" | "unbookmark"] => "bookmarks",
         [_, _, "block" | "unblock"] | ["domain_blocks"] => "blocks",
         [_, _, "mute" | "unmute"] => "mutes",
         ["accounts", _, _] if method != "GET" => "follows",
         ["follow_requests", ..] | ["accounts", "relationships"] => "follows",
-        ["timelines" | "polls" | "markers", ..] | [_, _, "statuses"] => "statuses",
+        ["polls" | "markers" | "tags", ..]
+        | [_, _, "statuses"]
+        | ["conversations"] => "statuses",
         ["preferences"] => "accounts",
         ["media", ..] => return "write:media".to_owned(),
         _ => path.first().copied().unwrap_or_default(),
@@ -176,9 +242,9 @@ fn is_omitted_list(path: &[&str]) -> bool {
     matches!(
         path,
         ["lists" | "filters" | "custom_emojis" | "announcements" | "followed_tags"]
-            | ["conversations" | "suggestions" | "scheduled_statuses" | "featured_tags"]
+            | ["suggestions" | "scheduled_statuses" | "featured_tags"]
             | ["trends" | "endorsements" | "directory", ..]
-            | ["timelines", "public" | "tag" | "list", ..]
+            | ["timelines", "list", ..]
             | ["instance", "peers" | "rules"]
             | ["accounts", "familiar_followers"]
             | ["accounts", _, "featured_tags" | "lists"]

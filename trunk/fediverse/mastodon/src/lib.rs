@@ -4,6 +4,7 @@
 //! IO shell: serves HTTP requests from the host's records.
 
 mod api;
+mod local;
 mod oauth;
 mod pages;
 mod params;
@@ -34,6 +35,7 @@ pub fn router() -> Router<Node> {
         .route("/oauth/authorize/", authorize)
         .route("/@{name}", get(pages::profile))
         .route("/@{name}/{id}", get(pages::post))
+        .route("/tags/{name}", get(pages::tag))
         .route("/social.css", get(pages::style))
         .merge(for_apps)
 }

@@ -1,13 +1,16 @@
-//! The script-free web pages of profiles and public posts.
+//! The script-free web pages of profiles, public posts and hashtags.
 
+use crate::local::Local;
 use crate::params::Params;
 use crate::reply::{Failure, Reply};
 use askama::Template;
 use axum::extract::{self, Path};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
-use axum::response::{IntoResponse, Redirect, Response};
-use rhizome_activity::{Actor, Kind, PollOption, State, Status, Viewer, may_see, time};
+use axum::response::{IntoResponse, Response};
+use rhizome_activity::{Actor, Kind, PollOption, State, Status, Viewer};
+use rhizome_activity::{hashtag, html, may_see, time};
+use rhizome_home::clock;
 use rhizome_node::Node;
 use rhizome_social::host::{self, Account};
 use std::sync::Arc;
@@ -46,11 +49,21 @@ struct AccountPage<'a> {
     older: Option<u64>,
 }
 
+#[derive(Template)]
+#[template(path = "tag.html")]
+struct TagPage<'a> {
+    name: &'a str,
+    cards: Vec<Card<'a>>,
+    older: Option<u64>,
+}
+
 struct Card<'a> {
+    state: &'a State,
     status: Status<'a>,
     time: String,
     options: Vec<PollOption>,
     voters: u64,
+    shows_totals: bool,
 }
 
 impl AccountPage<'_> {
@@ -62,13 +75,6 @@ impl AccountPage<'_> {
     fn follows(&self) -> usize {
         self.state.count(Kind::Follow)
     }
-
-    fn respond(&self, parts: &Parts) -> Response {
-        match host::wants_activity(&parts.headers) {
-            true => Redirect::to(&self.uri).into_response(),
-            false => render(StatusCode::OK, self),
-        }
-    }
 }
 
 impl<'a> Card<'a> {
@@ -76,7 +82,12 @@ impl<'a> Card<'a> {
         let status = state.status_by_id(id).filter(|it| may_see(state, it, Viewer::Anonymous))?;
         let (poll, time) =
             (state.poll(&status).unwrap_or_default(), time::format(status.post.created_ms));
-        Some(Self { status, time, options: poll.options, voters: poll.voters })
+        let shows_totals = poll.shows_totals(clock::now_ms());
+        Some(Self { state, status, time, options: poll.options, voters: poll.voters, shows_totals })
+    }
+
+    fn content(&self) -> String {
+        html::content(&self.status, &self.state.address.origin).into_owned()
     }
 
     fn date(&self) -> String {
@@ -99,6 +110,9 @@ pub(crate) async fn profile(
     Path(name): Path<String>,
     parts: Parts,
 ) -> Response {
+    if host::wants_activity(&parts.headers) {
+        return host::serve_page_object(node, name, None, parts).await;
+    }
     or_notice(load(&node, &parts, &name).map(|state| {
         let state = &*state;
         let before = Params::from_query(&parts).number("max_id").unwrap_or(u64::MAX);
@@ -107,7 +121,7 @@ pub(crate) async fn profile(
         let cards: Vec<_> = all.by_ref().take(PAGE_POSTS).collect();
         let older = all.next().and(cards.last()).map(|card| card.status.id);
         let (actor, uri) = (state.own_actor(), state.address.actor());
-        AccountPage { state, actor, uri, is_profile: true, cards, older }.respond(&parts)
+        render(StatusCode::OK, &AccountPage { state, actor, uri, is_profile: true, cards, older })
     }))
 }
 
@@ -116,13 +130,38 @@ pub(crate) async fn post(
     Path((name, id)): Path<(String, String)>,
     parts: Parts,
 ) -> Response {
+    if let Some(id) = id.parse().ok().filter(|_| host::wants_activity(&parts.headers)) {
+        return host::serve_page_object(node, name, Some(id), parts).await;
+    }
     or_notice(load(&node, &parts, &name).and_then(|state| {
         let state = &*state;
         let card = id.parse().ok().and_then(|id| Card::public(state, id));
         let card = card.ok_or_else(Failure::not_found)?;
         let (actor, uri, cards) = (state.own_actor(), card.status.uri.clone(), vec![card]);
-        Ok(AccountPage { state, actor, uri, is_profile: false, cards, older: None }.respond(&parts))
+        let page = AccountPage { state, actor, uri, is_profile: false, cards, older: None };
+        Ok(render(StatusCode::OK, &page))
     }))
+}
+
+pub(crate) async fn tag(
+    extract::State(node): extract::State<Node>,
+    Path(name): Path<String>,
+    parts: Parts,
+) -> Response {
+    or_notice(tag_page(&node, &parts, &hashtag::fold(&name)).await)
+}
+
+/// The domain's public posts with a hashtag.
+async fn tag_page(node: &Node, parts: &Parts, name: &str) -> Reply {
+    hashtag::name_at(name).filter(|it| *it == name).ok_or_else(Failure::not_found)?;
+    let local = Local::of(node, &crate::domain(node, &parts.headers)?).await?;
+    let before = Params::from_query(parts).number("max_id").unwrap_or(u64::MAX);
+    let posts = local.posts(|_, post| post.id < before && post.tags.iter().any(|it| it == name));
+    let newest = posts.iter().rev().take(PAGE_POSTS);
+    let older = newest.clone().last().filter(|_| posts.len() > PAGE_POSTS).map(|(id, _)| *id);
+    let states: Vec<_> = newest.filter_map(|(id, by)| Some((*id, local.state(by)?))).collect();
+    let cards = states.iter().filter_map(|(id, state)| Card::public(state, *id)).collect();
+    local.finish(render(StatusCode::OK, &TagPage { name, cards, older }))
 }
 
 pub(crate) async fn style() -> Response {

@@ -11,6 +11,7 @@ mod keys;
 mod life_cycle;
 mod log;
 mod lookup;
+mod neighbours;
 mod outbound;
 mod quota;
 mod refresh;
@@ -23,8 +24,9 @@ mod store;
 pub use account::{Account, refused};
 pub use directory::{account_count, domain_of, is_blocked, origin};
 pub use keys::SigningKey;
+pub use neighbours::{Neighbour, PublicPost, neighbours};
 pub use outbound::check_settings;
-pub use routes::{discovery_routes, router, wants_activity};
+pub use routes::{discovery_routes, router, serve_page_object, wants_activity};
 
 use rhizome_api::ApiError;
 use rhizome_identity::IdentityId;
@@ -37,6 +39,7 @@ pub fn register(features: &mut Features) {
     features.add_state(delivery::Workers::default());
     features.add_state(directory::Cache::default());
     features.add_state(keys::InstanceKey::default());
+    features.add_state(neighbours::Index::default());
     features.add_state(outbound::Outbound::default());
     features.add_state(refresh::Permits::default());
     features.add_state(routes::Admission::default());

@@ -1,8 +1,9 @@
 //! Finding other accounts, and the owner's relations to them.
 
-use super::{Call, entities, number, statuses};
+use super::{Call, adopt, entities, number, statuses};
+use crate::params::Params;
 use crate::reply::Failure;
-use rhizome_activity::{Follow, Follower, Item, Kind, Mark, State, actor_number, time};
+use rhizome_activity::{Follow, Follower, Item, Kind, Mark, Mute, State, actor_number, network, time};
 use rhizome_home::clock;
 use serde_json::{Value, json};
 
@@ -29,28 +30,11 @@ pub(super) async fn lookup(call: &Call<'_>) -> Result<Value, Failure> {
     resolve(call, call.params.text("acct")).await?.ok_or_else(Failure::not_found)
 }
 
-/// Searches the known accounts. With `resolve`, a full handle or URL is also fetched.
-pub(super) async fn search(call: &Call<'_>) -> Result<Vec<Value>, Failure> {
-    let query = call.params.text("q").trim().trim_start_matches('@');
-    if query.is_empty() || call.params.number("offset") > Some(0) {
-        return Ok(Vec::new());
-    }
-    if call.params.is_set("resolve")
-        && query.contains(['@', '/'])
-        && let Some(found) = resolve(call, query).await?
-    {
-        return Ok(vec![found]);
-    }
-    let (state, query) = (call.account.state()?, query.to_lowercase());
-    let own = state.own_actor();
-    let others = state.feed.actors.values().filter(|actor| actor.id != own.id);
-    let found = [&own].into_iter().chain(others).filter(|actor| {
-        let names = [&actor.handle, &actor.profile.display_name];
-        names.iter().any(|name| name.to_lowercase().contains(&query))
-            && (!call.params.is_set("following") || state.has(Kind::Follow, &actor.id))
-    });
-    let limit = call.params.number("limit").map_or(RESULTS_MAX, |it| RESULTS_MAX.min(it as usize));
-    Ok(found.take(limit).map(|actor| entities::account(&state, &actor.id)).collect())
+/// The accounts with a handle or URL: a user and a group can share a handle.
+pub(super) async fn resolve_all(call: &Call<'_>, query: &str) -> Result<Vec<Value>, Failure> {
+    let found = call.account.resolve_actors(query).await?;
+    let state = call.account.state()?;
+    Ok(found.iter().map(|actor| entities::account(&state, &actor.id)).collect())
 }
 
 async fn resolve(call: &Call<'_>, name: &str) -> Result<Option<Value>, Failure> {
@@ -66,8 +50,12 @@ async fn resolve(call: &Call<'_>, name: &str) -> Result<Option<Value>, Failure> 
     Ok(id.map(|id| entities::account(&state, &id)))
 }
 
-pub(super) fn relationships(call: &Call<'_>) -> Result<Value, Failure> {
-    let (state, ids) = (call.account.state()?, call.params.list("id"));
+pub(super) async fn relationships(call: &Call<'_>) -> Result<Value, Failure> {
+    let ids = call.params.list("id");
+    for id in ids.iter().take(RESULTS_MAX) {
+        adopt::account(call, id).await?;
+    }
+    let state = call.account.state()?;
     let actors = ids.iter().take(RESULTS_MAX).filter_map(|id| find(&state, id).ok());
     Ok(actors.map(|actor| entities::relationship(&state, &actor)).collect())
 }
@@ -76,19 +64,26 @@ pub(super) fn relate(call: &Call<'_>, id: &str, verb: &str) -> Result<Value, Fai
     let state = call.account.state()?;
     let actor = &find(&state, id)?;
     let handle = entities::actor(&state, actor).handle.clone();
-    let follower = state.follower(actor).cloned();
+    let (follow, follower) = (state.follow(actor).cloned(), state.follower(actor).cloned());
+    let muted = match state.item(Kind::Mute, actor) {
+        Some(Item::Mute(mute)) => mute.mark.clone(),
+        _ => mark(),
+    };
     drop(state);
-    let (created_ms, is_on) = (clock::now_ms(), !verb.starts_with("un"));
     match verb {
-        "follow" | "unfollow" => {
-            let follow = Follow { created_ms, handle, ..Follow::default() };
-            call.toggle(actor, Item::Follow(follow), is_on)?;
+        "follow" => {
+            let new = Follow { created_ms: clock::now_ms(), handle, ..Follow::default() };
+            let follow = with_settings(follow.unwrap_or(new), &call.params)?;
+            call.write(Kind::Follow, actor, Some(Item::Follow(follow)))?;
         }
-        "mute" if call.params.number("duration") > Some(0) => {
-            return Err(Failure::invalid("This server does not support timed mutes"));
+        "mute" => {
+            let keeps_notifications = call.params.flag("notifications") == Some(false);
+            let mute = Mute { mark: muted, keeps_notifications };
+            call.write(Kind::Mute, actor, Some(Item::Mute(mute)))?;
         }
-        "block" | "unblock" => call.toggle(actor, Item::Block(mark()), is_on)?,
-        "mute" | "unmute" => call.toggle(actor, Item::Mute(Default::default()), is_on)?,
+        "unfollow" => call.write(Kind::Follow, actor, None)?,
+        "unmute" => call.write(Kind::Mute, actor, None)?,
+        "block" | "unblock" => call.toggle(actor, Item::Block(mark()), verb == "block")?,
         "authorize" => {
             let approved = Follower { approved: true, ..follower.ok_or_else(Failure::not_found)? };
             call.write(Kind::Follower, actor, Some(Item::Follower(approved)))?;
@@ -99,23 +94,52 @@ pub(super) fn relate(call: &Call<'_>, id: &str, verb: &str) -> Result<Value, Fai
     Ok(entities::relationship(&*call.account.state()?, actor))
 }
 
+/// Following again changes only the settings that the request names.
+fn with_settings(mut follow: Follow, params: &Params) -> Result<Follow, Failure> {
+    follow.hides_boosts = params.flag("reblogs").map_or(follow.hides_boosts, |shown| !shown);
+    follow.notifies = params.flag("notify").unwrap_or(follow.notifies);
+    if params.has("languages") {
+        let languages = params.list("languages").into_iter().map(super::compose::language);
+        follow.languages = languages.collect::<Result<_, _>>()?;
+    }
+    Ok(follow)
+}
+
 pub(super) fn block_domain(call: &Call<'_>, is_on: bool) -> Result<Value, Failure> {
     let domain = url::Host::parse(call.params.text("domain").trim());
     let domain = domain.map_err(|_| Failure::invalid("The domain is invalid"))?;
     call.toggle(&domain.to_string(), Item::DomainBlock(mark()), is_on).map(|()| json!({}))
 }
 
-pub(super) fn report(call: &Call<'_>) -> Result<Value, Failure> {
-    let (state, params) = (call.account.state()?, &call.params);
-    let (actor, ids) = (find(&state, params.text("account_id"))?, params.list("status_ids"));
-    let posts = ids.iter().map(|id| statuses::find(&state, id).map(|status| status.uri));
-    let posts = posts.collect::<Result<Vec<_>, _>>()?;
+pub(super) async fn report(call: &Call<'_>) -> Result<Value, Failure> {
+    let (params, mut posts) = (&call.params, Vec::new());
+    let (category, ids) = (params.filled("category").unwrap_or("other"), params.list("status_ids"));
+    if !["spam", "legal", "violation", "other"].contains(&category) {
+        return Err(Failure::invalid("The category must be spam, legal, violation or other"));
+    }
+    adopt::account(call, params.text("account_id")).await?;
+    // More than this many are refused anyway.
+    for id in ids.iter().take(RESULTS_MAX) {
+        let id = adopt::post(call, id).await?;
+        posts.push(statuses::find(&*call.account.state()?, id.stored())?.uri);
+    }
+    let state = call.account.state()?;
+    let actor = find(&state, params.text("account_id"))?;
     let (comment, forward) = (params.text("comment"), params.is_set("forward"));
-    let id = call.account.report(&actor, &posts, comment, forward)?;
+    let is_elsewhere = |domain: &&str| !network::is_under(&actor, |it| it == *domain);
+    if forward && params.list("forward_to_domains").iter().any(is_elsewhere) {
+        return Err(Failure::invalid("A report can be forwarded only to the account's server"));
+    }
+    // Neither the operator's list nor a `Flag` has a field for the category.
+    let text = match category {
+        "other" => comment.to_owned(),
+        _ => format!("[{category}] {comment}"),
+    };
+    let id = call.account.report(&actor, &posts, &text, forward)?;
     Ok(json!({
         "id": id.to_string(),
         "action_taken": false,
-        "category": "other",
+        "category": category,
         "comment": comment,
         "forwarded": forward,
         "created_at": time::format(clock::now_ms()),

@@ -1,12 +1,13 @@
 //! Creating, editing and deleting the owner's posts.
 
-use super::{Call, entities, number, settings, statuses};
+use super::{Call, adopt, entities, media, number, settings, statuses};
 use crate::params::{Params, header_text};
 use crate::picture::{self, Picture};
 use crate::reply::Failure;
 use crate::uploads;
 use rhizome_activity::limits::MEDIA_MAX;
-use rhizome_activity::{Item, Kind, Media, Poll, PollOption, Post, Visibility, post_id};
+use rhizome_activity::{Item, Kind, Media, Poll, PollOption, Post, Visibility};
+use rhizome_activity::{actor_number, post_id};
 use rhizome_api::ApiError;
 use rhizome_home::clock;
 use serde_json::Value;
@@ -15,11 +16,11 @@ use std::ops::RangeInclusive;
 /// How long a poll may run.
 pub(super) const POLL_SECONDS: RangeInclusive<u64> = 1..=31 * 24 * 3_600;
 
+/// The length that RFC 5646 asks implementations to support.
+const LANGUAGE_BYTES_MAX: usize = 35;
+
 pub(super) async fn create(call: &Call<'_>) -> Result<Value, Failure> {
     let (params, created_ms) = (&call.params, clock::now_ms());
-    if params.filled("scheduled_at").is_some() {
-        return Err(Failure::invalid("This server does not support scheduled posts"));
-    }
     let fresh = post_id(created_ms, u16::from_be_bytes(clock::random()));
     let id = match header_text(&call.parts.headers, "idempotency-key") {
         "" => fresh,
@@ -29,20 +30,19 @@ pub(super) async fn create(call: &Call<'_>) -> Result<Value, Failure> {
     if call.account.state()?.entry(Kind::Post, &key).is_some() {
         return statuses::get(&*call.account.state()?, &key);
     }
-    let visibility = match params.filled("visibility") {
-        Some(name) => visibility(name)?,
-        None => settings::read(call)?.visibility(),
-    };
-    let in_reply_to = match params.filled("in_reply_to_id") {
-        Some(parent) => Some(statuses::find(&*call.account.state()?, parent)?.uri),
-        None => None,
-    };
-    save(call, &key, Post { visibility, in_reply_to, created_ms: id >> 16, ..Post::default() })
-        .await
+    let defaults = settings::read(call)?.defaults();
+    let visibility = params.filled("visibility").map_or(Ok(defaults.visibility), visibility)?;
+    let mut post = Post { visibility, created_ms: id >> 16, ..defaults };
+    let Some(parent) = params.filled("in_reply_to_id") else { return save(call, &key, post).await };
+    let parent = adopt::post(call, parent).await?;
+    post.in_reply_to = Some(statuses::find(&*call.account.state()?, parent.stored())?.uri);
+    Ok(parent.restore(save(call, &key, post).await?))
 }
 
 pub(super) async fn edit(call: &Call<'_>, id: &str) -> Result<Value, Failure> {
-    let (key, post) = own(call, id)?;
+    let (key, mut post) = own(call, id)?;
+    // The planner refuses a change.
+    post.visibility = call.params.filled("visibility").map_or(Ok(post.visibility), visibility)?;
     save(call, &key, post).await
 }
 
@@ -82,7 +82,7 @@ async fn save(call: &Call<'_>, key: &str, mut post: Post) -> Result<Value, Failu
     post.text = params.get("status").map_or(post.text, |text| text.replace("\r\n", "\n"));
     post.summary = params.get("spoiler_text").map_or(post.summary, str::to_owned);
     post.sensitive = params.flag("sensitive").unwrap_or(post.sensitive) || !post.summary.is_empty();
-    post.language = params.filled("language").map(str::to_owned).or(post.language);
+    post.language = params.filled("language").map(language).transpose()?.or(post.language);
     post.media = attachments(call, post.media)?;
     post.poll = poll(params)?;
     post.html.clear();
@@ -90,8 +90,19 @@ async fn save(call: &Call<'_>, key: &str, mut post: Post) -> Result<Value, Failu
         return Err(Failure::invalid("A post needs text or a picture"));
     }
     call.account.compose(&mut post).await?;
+    check_mentions(params, &post)?;
     call.write(Kind::Post, key, Some(Item::Post(Box::new(post))))?;
     statuses::get(&*call.account.state()?, key)
+}
+
+/// An app can list the accounts that it showed as recipients, so that no other gets the post.
+fn check_mentions(params: &Params, post: &Post) -> Result<(), Failure> {
+    let allowed = params.list("allowed_mentions");
+    let is_allowed = |actor: &str| allowed.contains(&actor_number(actor).to_string().as_str());
+    match post.mentions.iter().find(|it| params.has("allowed_mentions") && !is_allowed(&it.actor)) {
+        Some(it) => Err(Failure::invalid(&format!("The post would also be sent to {}", it.handle))),
+        None => Ok(()),
+    }
 }
 
 fn attachments(call: &Call<'_>, mut media: Vec<Media>) -> Result<Vec<Media>, Failure> {
@@ -105,10 +116,9 @@ fn attachments(call: &Call<'_>, mut media: Vec<Media>) -> Result<Vec<Media>, Fai
         }
     }
     for row in call.params.rows("media_attributes") {
-        let Some((id, text)) = row.get("id").zip(row.get("description")) else { continue };
-        for one in media.iter_mut().filter(|it| uploads::id(it) == *id) {
-            one.description = (*text).to_owned();
-        }
+        let changes = media::Changes::parse(|name| row.get(name).copied())?;
+        let named = media.iter_mut().filter(|it| row.get("id") == Some(&uploads::id(it).as_str()));
+        named.for_each(|it| changes.apply(it));
     }
     Ok(media)
 }
@@ -128,6 +138,15 @@ fn poll(params: &Params) -> Result<Option<Poll>, Failure> {
         voters: 0,
         hides_totals: params.is_set("poll[hide_totals]"),
     }))
+}
+
+/// Checks the shape of a BCP 47 tag.
+pub(super) fn language(tag: &str) -> Result<String, Failure> {
+    let is_subtag =
+        |it: &str| (1..=8).contains(&it.len()) && it.bytes().all(|it| it.is_ascii_alphanumeric());
+    let is_valid = tag.len() <= LANGUAGE_BYTES_MAX && tag.split(['-', '_']).all(is_subtag);
+    let invalid = || Failure::invalid("A language must be a code such as en or pt-BR");
+    is_valid.then(|| tag.replace('_', "-")).ok_or_else(invalid)
 }
 
 /// An unknown name is refused, because a default could widen the audience.

@@ -1,8 +1,9 @@
 //! Mastodon's JSON entities, as the account's owner sees them.
 
 use crate::uploads;
-use rhizome_activity::{Actor, Address, Item, Kind, Media, Mention, State, Status, TimelineItem};
-use rhizome_activity::{Viewer, Visibility, actor_number, may_see, mentions, network, time};
+use rhizome_activity::{Actor, Address, Item, Kind, Media, Mention, Poll, State, Status};
+use rhizome_activity::{TimelineItem, Viewer, Visibility, actor_number, hashtag, html};
+use rhizome_activity::{may_see, mentions, network, time};
 use rhizome_home::clock;
 use serde_json::{Value, json};
 use std::borrow::Cow;
@@ -39,6 +40,8 @@ pub(super) fn account(state: &State, id: &str) -> Value {
         "bot": profile.bot,
         "discoverable": profile.discoverable,
         "group": actor.is_group,
+        "indexable": is_own.then_some(false),
+        "hide_collections": is_own.then_some(true),
         "created_at": time::format(profile.created_ms),
         "note": profile.summary,
         "url": actor.url,
@@ -56,23 +59,56 @@ pub(super) fn account(state: &State, id: &str) -> Value {
     })
 }
 
+/// The owner of `theirs`, as the other accounts of its domain see it.
+pub(super) fn neighbour(theirs: &State) -> Value {
+    let mut body = account(theirs, &theirs.address.actor());
+    let posts = theirs.own.keys().filter_map(|id| theirs.post(*id));
+    body["acct"] = theirs.address.handle().into();
+    body["statuses_count"] = posts.filter(|it| it.visibility.is_open()).count().into();
+    body
+}
+
+/// A post of `theirs`, as the owner of `state` sees it. Nothing private of `theirs` enters it.
+pub(super) fn neighbour_status(state: &State, theirs: &State, own: &Status<'_>) -> Option<Value> {
+    let mut post = own.post.clone();
+    post.poll = theirs.poll(own);
+    post.media.iter_mut().for_each(|it| it.location = theirs.address.media(&it.location));
+    let mut body = status(state, &Status { is_own: false, post: &post, ..own.clone() })?;
+    let (counts, replies) = (theirs.counts(own), theirs.replies(&own.uri));
+    body["account"] = neighbour(theirs);
+    body["favourites_count"] = counts.likes.into();
+    body["reblogs_count"] = counts.boosts.into();
+    body["replies_count"] = replies.iter().filter(|it| it.post.visibility.is_open()).count().into();
+    let parent = post.in_reply_to.as_ref().and_then(|uri| theirs.status(uri));
+    if let Some(parent) = parent.filter(|it| it.is_own && it.post.visibility == Visibility::Public) {
+        body["in_reply_to_id"] = parent.id.to_string().into();
+        body["in_reply_to_account_id"] = body["account"]["id"].clone();
+    }
+    if let Some(counted) = &post.poll {
+        body["poll"] = poll_with(state, &Status { is_own: false, ..own.clone() }, counted);
+    }
+    Some(body)
+}
+
 pub(super) fn relationship(state: &State, id: &str) -> Value {
-    let accepted = state.follow(id).map(|follow| follow.accepted);
+    let follow = state.follow(id);
+    let accepted = follow.map(|follow| follow.accepted);
+    let mute = state.item(Kind::Mute, id);
     json!({
         "id": actor_number(id).to_string(),
         "following": accepted == Some(true),
         "requested": accepted == Some(false),
-        "showing_reblogs": accepted.is_some(),
+        "showing_reblogs": follow.is_some_and(|it| !it.hides_boosts),
         "followed_by": state.is_followed_by(id),
         "requested_by": state.follower(id).is_some_and(|follower| !follower.approved),
         "blocking": state.has(Kind::Block, id),
-        "muting": state.has(Kind::Mute, id),
-        "muting_notifications": state.has(Kind::Mute, id),
+        "muting": mute.is_some(),
+        "muting_notifications": matches!(mute, Some(Item::Mute(it)) if !it.keeps_notifications),
         "domain_blocking": network::is_under(id, |domain| state.has(Kind::DomainBlock, domain)),
         "blocked_by": false,
-        "notifying": false,
+        "notifying": follow.is_some_and(|it| it.notifies),
         "endorsed": false,
-        "languages": null,
+        "languages": follow.map(|it| &it.languages).filter(|it| !it.is_empty()),
         "note": "",
     })
 }
@@ -87,7 +123,7 @@ pub(super) fn status(state: &State, status: &Status<'_>) -> Option<Value> {
     let [liked, boosted, bookmarked] =
         [Kind::Like, Kind::Boost, Kind::Bookmark].map(|kind| state.has(kind, &status.uri));
     let counts = state.counts(status);
-    let tag = |name| json!({ "name": name, "url": format!("{}/tags/{name}", address.origin) });
+    let tag = |name: &String| json!({ "name": name, "url": hashtag::url(&address.origin, name) });
     Some(json!({
         "id": status.id.to_string(),
         "uri": status.uri,
@@ -95,7 +131,7 @@ pub(super) fn status(state: &State, status: &Status<'_>) -> Option<Value> {
         "created_at": time::format(post.created_ms),
         "edited_at": post.edited_ms.map(time::format),
         "account": account(state, &status.author),
-        "content": post.html,
+        "content": html::content(status, &address.origin),
         "visibility": visibility_name(post.visibility),
         "sensitive": post.sensitive,
         "spoiler_text": post.summary,
@@ -104,7 +140,7 @@ pub(super) fn status(state: &State, status: &Status<'_>) -> Option<Value> {
         "in_reply_to_account_id": parent.as_ref().map(|it| actor_number(&it.author).to_string()),
         "media_attachments": Value::from_iter(post.media.iter().map(|it| media(address, it))),
         "mentions": Value::from_iter(post.mentions.iter().map(|it| mention(state, status, it))),
-        "tags": Value::from_iter(post.tags.iter().map(tag)),
+        "tags": Value::from_iter(hashtag::of(post).iter().map(tag)),
         "poll": poll(state, status),
         "replies_count": counts.replies,
         "reblogs_count": counts.boosts,
@@ -133,14 +169,19 @@ pub(super) fn item(state: &State, id: u64, item: &TimelineItem) -> Option<Value>
 }
 
 pub(super) fn poll(state: &State, status: &Status<'_>) -> Option<Value> {
-    let poll = state.poll(status)?;
+    Some(poll_with(state, status, &state.poll(status)?))
+}
+
+fn poll_with(state: &State, status: &Status<'_>, poll: &Poll) -> Value {
     let own = match state.item(Kind::Vote, &status.uri) {
         Some(Item::Vote(vote)) => vote.choices.clone(),
         _ => Vec::new(),
     };
+    let is_shown = poll.shows_totals(clock::now_ms());
+    let options = poll.options.iter();
     let options =
-        poll.options.iter().map(|it| json!({ "title": it.title, "votes_count": it.votes }));
-    Some(json!({
+        options.map(|it| json!({ "title": it.title, "votes_count": is_shown.then_some(it.votes) }));
+    json!({
         "id": status.id.to_string(),
         "expires_at": poll.ends_ms.map(time::format),
         "expired": poll.is_closed(clock::now_ms()),
@@ -151,7 +192,7 @@ pub(super) fn poll(state: &State, status: &Status<'_>) -> Option<Value> {
         "own_votes": own,
         "options": Value::from_iter(options),
         "emojis": [],
-    }))
+    })
 }
 
 pub(super) fn media(address: &Address, media: &Media) -> Value {
@@ -162,6 +203,10 @@ pub(super) fn media(address: &Address, media: &Media) -> Value {
         let size = json!({ "width": width, "height": height, "size": size, "aspect": aspect });
         json!({ "original": size, "small": size })
     });
+    let mut meta = meta.unwrap_or_else(|| json!({}));
+    if let Some([x, y]) = media.focus.map(|point| point.map(|it| f64::from(it) / 100.0)) {
+        meta["focus"] = json!({ "x": x, "y": y });
+    }
     let url = address.media(&media.location);
     json!({
         "id": uploads::id(media),
@@ -171,7 +216,7 @@ pub(super) fn media(address: &Address, media: &Media) -> Value {
         "remote_url": (url == media.location).then_some(&url),
         "description": (!media.description.is_empty()).then_some(&media.description),
         "blurhash": media.blurhash,
-        "meta": meta.unwrap_or_else(|| json!({})),
+        "meta": meta,
     })
 }
 

@@ -1,27 +1,31 @@
 //! Timelines, notifications and the other paginated lists.
 
 use super::paging::page;
+use super::reader::Reader;
 use super::{Call, accounts, entities, number};
 use crate::reply::{Failure, Reply};
-use rhizome_activity::{Change, Kind, Notification, Post, State, time};
+use rhizome_activity::{Change, Kind, Notification, Post, State, hashtag, network, time, timeline};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 pub(super) fn home(call: &Call<'_>) -> Reply {
     let state = &*call.account.state()?;
     Ok(page(call, &state.feed.home, |id, item| {
-        rhizome_activity::timeline::home(state, id).and_then(|_| entities::item(state, id, item))
+        timeline::home(state, id).and_then(|_| entities::item(state, id, item))
     }))
 }
 
-/// The owner's posts, or those of another account that have reached this one.
-pub(super) fn statuses(call: &Call<'_>, id: &str) -> Reply {
+/// The owner's posts, or those of another account that have reached this one or are public here.
+pub(super) async fn statuses(call: &Call<'_>, id: &str) -> Reply {
+    let (author, address) = (accounts::find(&*call.account.state()?, id)?, &call.account.address);
+    let is_neighbour =
+        author != address.actor() && network::is_same_origin(&author, &address.origin);
+    let local = if is_neighbour { Some(call.local().await?) } else { None };
     let (state, params) = (&*call.account.state()?, &call.params);
-    let author = accounts::find(state, id)?;
     let [pinned, only_media, no_replies, no_boosts] =
         ["pinned", "only_media", "exclude_replies", "exclude_reblogs"].map(|it| params.is_set(it));
     let is_excluded = |post: &Post| {
-        let lacks = |tag: &str| !post.tags.iter().any(|it| it.eq_ignore_ascii_case(tag));
+        let lacks = |tag: &str| !hashtag::is_in(post, &hashtag::fold(tag));
         pinned
             || (only_media && post.media.is_empty())
             || (no_replies && post.in_reply_to.is_some())
@@ -33,6 +37,15 @@ pub(super) fn statuses(call: &Call<'_>, id: &str) -> Reply {
                 return None;
             }
             entities::item(state, id, item)
+        }));
+    }
+    if let Some(local) = &local {
+        let reader = Reader { state, local };
+        let mut posts = reader.local_posts(|by, _| by.address.actor() == author);
+        let notes = state.feed.notes.iter().filter(|(_, it)| it.author == author);
+        posts.extend(notes.filter(|(_, it)| !reader.is_copy(it)).map(|(id, _)| (*id, None)));
+        return local.finish(page(call, &posts, |id, source| {
+            reader.render(id, *source, |it| !is_excluded(it.post))
         }));
     }
     Ok(page(call, &state.feed.notes, |id, note| {

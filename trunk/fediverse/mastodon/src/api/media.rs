@@ -23,10 +23,11 @@ pub(super) async fn create(call: &Call<'_>) -> Result<Value, Failure> {
 /// Stores the file in a parameter as a pending upload.
 pub(super) async fn upload(call: &Call<'_>, name: &str) -> Result<Option<Media>, Failure> {
     let Some(file) = call.params.files.get(name) else { return Ok(None) };
-    let description = description(call)?.unwrap_or_default();
+    let changes = Changes::parse(|field| call.params.get(field))?;
     let permit = DECODING.acquire().await;
-    let picture = block_in_place(|| Picture::new(file, description))?;
+    let mut picture = block_in_place(|| Picture::new(file, ""))?;
     drop(permit);
+    changes.apply(&mut picture.media);
     Ok(Some(uploads::add(&call.account, picture)?))
 }
 
@@ -36,17 +37,41 @@ pub(super) fn get(call: &Call<'_>, id: &str) -> Result<Value, Failure> {
 }
 
 pub(super) fn describe(call: &Call<'_>, id: &str) -> Result<Value, Failure> {
-    if let Some(text) = description(call)? {
-        uploads::describe(&call.account, id, text)?;
-    }
+    let changes = Changes::parse(|name| call.params.get(name))?;
+    uploads::edit(&call.account, id, |media| changes.apply(media))?;
     get(call, id)
 }
 
-fn description<'a>(call: &'a Call<'_>) -> Result<Option<&'a str>, Failure> {
-    match call.params.get("description") {
-        Some(text) if text.chars().count() > DESCRIPTION_CHARS_MAX => {
-            Err(Failure::invalid("A description can have at most 1,500 characters"))
+/// What an app can set on a picture.
+pub(super) struct Changes<'a> {
+    description: Option<&'a str>,
+    focus: Option<[i8; 2]>,
+}
+
+impl<'a> Changes<'a> {
+    pub(super) fn parse(get: impl Fn(&str) -> Option<&'a str>) -> Result<Self, Failure> {
+        let description = get("description");
+        if description.is_some_and(|text| text.chars().count() > DESCRIPTION_CHARS_MAX) {
+            return Err(Failure::invalid("A description can have at most 1,500 characters"));
         }
-        other => Ok(other),
+        let invalid = || Failure::invalid("A focus must be two numbers from -1 to 1, such as 0,0.5");
+        let focus = get("focus").filter(|it| !it.is_empty()).map(|it| point(it).ok_or_else(invalid));
+        Ok(Self { description, focus: focus.transpose()? })
     }
+
+    pub(super) fn apply(&self, media: &mut Media) {
+        if let Some(text) = self.description {
+            text.clone_into(&mut media.description);
+        }
+        media.focus = self.focus.or(media.focus).filter(|it| *it != [0, 0]);
+    }
+}
+
+fn point(text: &str) -> Option<[i8; 2]> {
+    let hundredths = |text: &str| {
+        let number = text.trim().parse::<f64>().ok().filter(|it| it.abs() <= 1.0)?;
+        Some((number * 100.0).round() as i8)
+    };
+    let (x, y) = text.split_once(',')?;
+    Some([hundredths(x)?, hundredths(y)?])
 }

@@ -18,16 +18,26 @@ pub(super) fn page<T>(
     items: &BTreeMap<u64, T>,
     render: impl Fn(u64, &T) -> Option<Value>,
 ) -> Response {
-    let (ids, values): (Vec<_>, Vec<_>) = select(&call.params, items, &render).into_iter().unzip();
+    let url = format!("{}{}", call.account.address.origin, call.parts.uri.path());
+    page_at(&call.params, &url, items, render)
+}
+
+/// Like [`page`], for the list at `url`.
+pub(super) fn page_at<T>(
+    params: &Params,
+    url: &str,
+    items: &BTreeMap<u64, T>,
+    render: impl Fn(u64, &T) -> Option<Value>,
+) -> Response {
+    let (ids, values): (Vec<_>, Vec<_>) = select(params, items, &render).into_iter().unzip();
     let mut response = respond(&Value::Array(values));
     let link = |name: &str, id: &u64, relation: &str| {
         let is_cursor = |key: &str| ["max_id", "min_id", "since_id"].contains(&key);
         let query = url::form_urlencoded::Serializer::new(String::new())
-            .extend_pairs(call.params.pairs.iter().filter(|(key, _)| !is_cursor(key)))
+            .extend_pairs(params.pairs.iter().filter(|(key, _)| !is_cursor(key)))
             .append_pair(name, &id.to_string())
             .finish();
-        let (origin, path) = (&call.account.address.origin, call.parts.uri.path());
-        format!("<{origin}{path}?{query}>; rel=\"{relation}\"")
+        format!("<{url}?{query}>; rel=\"{relation}\"")
     };
     if let Some((newest, oldest)) = ids.first().zip(ids.last()) {
         let links = [link("max_id", oldest, "next"), link("min_id", newest, "prev")];

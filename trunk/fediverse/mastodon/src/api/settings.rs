@@ -1,10 +1,11 @@
 //! The owner's profile, and what only apps need: posting defaults, read markers and idempotency
 //! keys. Those stay on the host.
 
+use super::conversations::Progress;
 use super::{Call, compose, entities, media};
 use crate::reply::Failure;
 use crate::sessions::hash;
-use rhizome_activity::{Field, Item, Kind, PROFILE_KEY, Visibility, time};
+use rhizome_activity::{Field, Item, Kind, PROFILE_KEY, Post, Visibility, time};
 use rhizome_home::clock;
 use rhizome_host::records;
 use serde::{Deserialize, Serialize};
@@ -23,10 +24,23 @@ pub(super) struct Settings {
     markers: Map<String, Value>,
     /// The hashes of the last hour's idempotency keys, by post id.
     posted: BTreeMap<u64, String>,
+    /// By conversation id.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    conversations: BTreeMap<u64, Progress>,
 }
 
 impl Settings {
-    pub(super) fn visibility(&self) -> Visibility {
+    /// An empty post with the owner's defaults.
+    pub(super) fn defaults(&self) -> Post {
+        let (visibility, language) = (self.visibility(), self.language.clone());
+        Post { visibility, language, sensitive: self.sensitive, ..Post::default() }
+    }
+
+    pub(super) fn conversation(&self, id: u64) -> Progress {
+        self.conversations.get(&id).copied().unwrap_or_default()
+    }
+
+    fn visibility(&self) -> Visibility {
         self.visibility.unwrap_or(Visibility::Public)
     }
 }
@@ -41,6 +55,13 @@ fn change<T>(call: &Call<'_>, apply: impl Fn(&mut Settings) -> T) -> Result<T, F
         let result = apply(&mut settings);
         Ok((settings, result))
     })?)
+}
+
+pub(super) fn change_conversations<T>(
+    call: &Call<'_>,
+    apply: impl Fn(&mut BTreeMap<u64, Progress>) -> T,
+) -> Result<T, Failure> {
+    change(call, |settings| apply(&mut settings.conversations))
 }
 
 /// The post id of an idempotency key: `fresh`, unless an earlier request reserved another.
@@ -74,11 +95,16 @@ pub(super) fn credentials(call: &Call<'_>) -> Result<Value, Failure> {
 pub(super) async fn update_profile(call: &Call<'_>) -> Result<Value, Failure> {
     let params = &call.params;
     let visibility = params.filled("source[privacy]").map(compose::visibility).transpose()?;
+    let language = params.filled("source[language]").map(compose::language).transpose()?;
     let avatar = media::upload(call, "avatar").await?;
     let header = media::upload(call, "header").await?;
     let mut profile = call.account.state()?.profile();
     profile.avatar = avatar.or(profile.avatar);
     profile.header = header.or(profile.header);
+    for (name, picture) in [("avatar", &mut profile.avatar), ("header", &mut profile.header)] {
+        let changes = media::Changes::parse(|field| params.get(&format!("{name}_{field}")))?;
+        picture.iter_mut().for_each(|it| changes.apply(it));
+    }
     profile.display_name = params.get("display_name").map_or(profile.display_name, str::to_owned);
     profile.summary = params.get("note").map_or(profile.summary, str::to_owned);
     profile.locked = params.flag("locked").unwrap_or(profile.locked);
@@ -89,14 +115,14 @@ pub(super) async fn update_profile(call: &Call<'_>) -> Result<Value, Failure> {
             let text = |key: &str| row.get(key).copied().unwrap_or_default().to_owned();
             Field { name: text("name"), value: text("value") }
         });
-        profile.fields = fields.filter(|field| !field.name.is_empty()).collect();
+        profile.fields = fields.filter(|it| !it.name.is_empty() || !it.value.is_empty()).collect();
     }
     call.write(Kind::Profile, PROFILE_KEY, Some(Item::Profile(Box::new(profile))))?;
     change(call, |settings| {
         settings.visibility = visibility.or(settings.visibility);
         settings.sensitive = params.flag("source[sensitive]").unwrap_or(settings.sensitive);
-        if let Some(language) = params.get("source[language]") {
-            settings.language = (!language.is_empty()).then(|| format!("{language:.35}"));
+        if params.get("source[language]").is_some() {
+            settings.language.clone_from(&language);
         }
     })?;
     credentials(call)
@@ -120,6 +146,14 @@ pub(super) fn markers(call: &Call<'_>) -> Result<Value, Failure> {
 }
 
 pub(super) fn set_markers(call: &Call<'_>) -> Result<Value, Failure> {
+    let is_valid = |key: &str| {
+        ["home[last_read_id]", "notifications[last_read_id]"].contains(&key)
+            && call.params.number(key).is_some()
+    };
+    let marks = call.params.pairs.iter().filter(|(_, value)| !value.is_empty());
+    if marks.map(|(key, _)| key).any(|key| key.ends_with("[last_read_id]") && !is_valid(key)) {
+        return Err(Failure::invalid("A marker needs an id, and the timeline home or notifications"));
+    }
     change(call, |Settings { markers, .. }| {
         let mut changed = Map::new();
         for name in ["home", "notifications"] {

@@ -1,6 +1,6 @@
 //! Reading posts and threads, and reacting to them.
 
-use super::accounts::{self, mark};
+use super::accounts::mark;
 use super::{Call, entities, number};
 use crate::reply::Failure;
 use rhizome_activity::{Item, Kind, State, Status, TimelineItem, Viewer, Vote, may_see};
@@ -74,9 +74,6 @@ fn context(state: &State, status: &Status<'_>) -> Value {
 pub(super) fn react(call: &Call<'_>, id: &str, action: &str) -> Result<Value, Failure> {
     let (id, uri) = find(&*call.account.state()?, id).map(|it| (it.id, it.uri))?;
     let item = match action {
-        "reblog" if ["private", "direct"].contains(&call.params.text("visibility")) => {
-            return Err(Failure::invalid("Boosts on this server are always public"));
-        }
         "favourite" | "unfavourite" => Item::Like(mark()),
         "reblog" | "unreblog" => Item::Boost(mark()),
         "bookmark" | "unbookmark" => Item::Bookmark(mark()),
@@ -99,23 +96,4 @@ pub(super) fn vote(call: &Call<'_>, id: &str) -> Result<Value, Failure> {
     let choices = choices.map_err(|_| Failure::invalid("A choice must be a number"))?;
     call.write(Kind::Vote, &uri, Some(Item::Vote(Vote { created_ms: clock::now_ms(), choices })))?;
     poll(&*call.account.state()?, id)
-}
-
-/// Finds a post by its URL, or else accounts.
-pub(super) async fn search(call: &Call<'_>) -> Result<Value, Failure> {
-    let wants = |kind: &str| call.params.filled("type").is_none_or(|it| it == kind);
-    let (query, mut statuses) = (call.params.text("q").trim(), Vec::new());
-    if wants("statuses")
-        && query.starts_with("https://")
-        && call.params.number("offset") <= Some(0)
-        && let Some(id) = call.account.resolve_post(query).await?
-    {
-        let state = call.account.state()?;
-        statuses.extend(state.status_by_id(id).and_then(|it| entities::status(&state, &it)));
-    }
-    let accounts = match wants("accounts") && statuses.is_empty() {
-        true => accounts::search(call).await?,
-        false => Vec::new(),
-    };
-    Ok(json!({ "accounts": accounts, "statuses": statuses, "hashtags": [] }))
 }

@@ -53,6 +53,11 @@ pub(super) fn get(node: &Node, id: &str) -> Arc<Loaded> {
     loaded
 }
 
+/// An account that is in memory. Its place in the eviction order does not change.
+pub(super) fn peek(node: &Node, id: &str) -> Option<Arc<Loaded>> {
+    lock(&node.state::<Cache>().0).peek(id).cloned()
+}
+
 pub(super) fn forget(node: &Node, id: &str) {
     lock(&node.state::<Cache>().0).pop(id);
 }

@@ -2,7 +2,7 @@
 
 use super::Account;
 use rhizome_activity::delivery::{Target, Task};
-use rhizome_activity::{Change, network};
+use rhizome_activity::{Change, Refusal, network};
 use rhizome_api::social_admin::AbuseReport;
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
@@ -51,6 +51,12 @@ pub(super) fn send(
     comment: &str,
     forward: bool,
 ) -> Result<u64, ApiError> {
+    if posts.len() > POSTS_MAX {
+        return Err(super::refused(&Refusal::Limit(POSTS_MAX, "posts in a report")));
+    }
+    if comment.chars().count() > COMMENT_CHARS_MAX {
+        return Err(super::refused(&Refusal::Limit(COMMENT_CHARS_MAX, "characters in a report")));
+    }
     let own = account.address.actor();
     let report = report(&own, actor, posts, comment);
     let id = add(&account.node, &report, &|reporter| reporter == own)?;

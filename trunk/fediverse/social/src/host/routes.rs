@@ -7,6 +7,7 @@ mod objects;
 
 pub(super) use admission::Admission;
 pub(super) use inbox::within_quota;
+pub use objects::serve_page_object;
 
 use super::Account;
 use super::directory::{self, Stage};

@@ -1,13 +1,16 @@
-//! Actors, posts and collections. All but actors need a signed request.
+//! Actors, posts and collections. A signature identifies the reader; without one, only what
+//! anyone may read is served.
 
-use super::{Reply, account, admission, blocked, domain, not_found, open_account, respond};
+use super::{Refusal, Reply, account, admission, blocked, domain, not_found};
+use super::{open_account, respond};
 use crate::host::directory::{self, Stage};
 use crate::host::outbound::header;
-use crate::host::{keys, wants_activity};
+use crate::host::{Account, keys, wants_activity};
 use axum::extract::{self, Path};
-use axum::http::HeaderMap;
 use axum::http::request::Parts;
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Redirect, Response};
+use rhizome_activity::delivery::Verb;
 use rhizome_activity::{Kind, State, Viewer, render};
 use rhizome_home::clock;
 use rhizome_node::Node;
@@ -47,15 +50,52 @@ pub(super) async fn below_actor(
     {
         return Ok(Redirect::to(&account.address.post_page(id)).into_response());
     }
-    admission::check_rate(&account, &parts)?;
-    let claim = admission::claim(&account, &parts, None)?;
-    let viewer = admission::signer(&account, &claim, None).await?;
-    let _turn = admission::turn(&account).await;
+    serve(&account, &rest, &parts).await
+}
+
+/// The actor, or the post `id`, at the URL of its web page. A redirect would not do: servers follow
+/// it with the first request's signature, which covers the path.
+pub async fn serve_page_object(
+    node: Node,
+    name: String,
+    id: Option<u64>,
+    parts: Parts,
+) -> Response {
+    let node = extract::State(node);
+    match id {
+        Some(id) => below_actor(node, Path((name, format!("posts/{id}"))), parts).await,
+        None => actor(node, Path(name), parts.headers).await,
+    }
+    .into_response()
+}
+
+async fn serve(account: &Account, path: &str, parts: &Parts) -> Reply {
+    admission::check_rate(account, parts)?;
+    let is_required = account.node.settings().social_signed_fetch;
+    let is_signed = ["signature", "signature-input"].iter().any(|it| parts.headers.contains_key(*it));
+    let signer = match is_signed || is_required {
+        true => signer(account, parts).await.map(Some),
+        false => Ok(None),
+    };
+    // An open post reads the same for everyone, so a signature that fails does not withhold it.
+    let is_optional = !is_required && path.starts_with("posts/");
+    let (signer, unverified) = match signer {
+        Ok(signer) => (signer, None),
+        Err(refusal) if is_optional && refusal.0 != StatusCode::FORBIDDEN => (None, Some(refusal)),
+        Err(refusal) => return Err(refusal),
+    };
+    let _turn = admission::turn(account).await;
     let state = account.state()?;
-    if state.blocks(&viewer.id) {
+    if signer.as_ref().is_some_and(|it| state.blocks(it)) {
         return Err(blocked());
     }
-    find(&state, &rest, Viewer::Actor(&viewer.id)).map(document).ok_or_else(not_found)
+    let viewer = signer.as_deref().map_or(Viewer::Anonymous, Viewer::Actor);
+    find(&state, path, viewer).map(document).ok_or_else(|| unverified.unwrap_or_else(not_found))
+}
+
+async fn signer(account: &Account, parts: &Parts) -> Result<String, Refusal> {
+    let claim = admission::claim(account, parts, None)?;
+    Ok(admission::signer(account, &claim, None).await?.id)
 }
 
 fn find(state: &State, path: &str, viewer: Viewer<'_>) -> Option<Value> {
@@ -76,6 +116,14 @@ fn find(state: &State, path: &str, viewer: Viewer<'_>) -> Option<Value> {
         }
         ["posts", post] => note(post),
         ["posts", post, "activity"] => note(post).as_ref().map(render::create),
+        ["posts", post, "replies"] => render::replies(state, post.parse().ok()?, viewer),
+        ["posts", post, "replies", after] => {
+            render::replies_page(state, post.parse().ok()?, after.parse().ok()?, viewer)
+        }
+        ["posts", post, name @ ("likes" | "shares")] => {
+            let verb = if name == "likes" { Verb::Like } else { Verb::Announce };
+            render::reactions(state, post.parse().ok()?, verb, viewer)
+        }
         _ => None,
     }
 }
