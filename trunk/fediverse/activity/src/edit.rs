@@ -148,7 +148,7 @@ fn normalize(state: &State, edit: &Edit, item: &mut Item, now_ms: u64) -> Result
             new.handle.clone_from(&old.handle);
         }
         (item, Some(old @ (Item::Like(_) | Item::Boost(_) | Item::Block(_)))) => {
-            *item = old.clone()
+            *item = old.clone();
         }
         (Item::Follow(follow), None) if edit.announce => follow.accepted = false,
         (Item::Like(mark) | Item::Boost(mark), None) => {

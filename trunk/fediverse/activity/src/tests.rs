@@ -3,6 +3,7 @@
 mod parsing;
 mod relays;
 mod threads;
+mod reading;
 
 use crate::delivery::{self, Outcome};
 use crate::inbox::Rejection;

@@ -227,9 +227,7 @@ fn scope(method: &str, path: &[&str]) -> String {
         [_, _, "mute" | "unmute"] => "mutes",
         ["accounts", _, _] if method != "GET" => "follows",
         ["follow_requests", ..] | ["accounts", "relationships"] => "follows",
-        ["polls" | "markers" | "tags", ..]
-        | [_, _, "statuses"]
-        | ["conversations"] => "statuses",
+        ["polls" | "markers" | "tags", ..] | [_, _, "statuses"] | ["conversations"] => "statuses",
         ["preferences"] => "accounts",
         ["media", ..] => return "write:media".to_owned(),
         _ => path.first().copied().unwrap_or_default(),

@@ -130,7 +130,11 @@ pub(crate) fn find(account: &Account, wanted: &str) -> Result<Option<Media>, Api
     Ok(pending(account)?.into_iter().map(|(_, media)| media).find(|media| id(media) == wanted))
 }
 
-pub(crate) fn edit(account: &Account, wanted: &str, apply: impl Fn(&mut Media)) -> Result<(), ApiError> {
+pub(crate) fn edit(
+    account: &Account,
+    wanted: &str,
+    apply: impl Fn(&mut Media),
+) -> Result<(), ApiError> {
     change(account, |uploads| {
         for (_, media) in uploads.iter_mut().filter(|(_, media)| id(media) == wanted) {
             apply(media);

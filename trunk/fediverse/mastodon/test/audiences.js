@@ -39,7 +39,7 @@ export async function checkAudiences(ana, neighbour, follower) {
     assert.deepEqual(await shown(get, objects), audience, viewer.handle);
     assert.deepEqual(await shown(get, [...objects, first, ...pages]), audience, viewer.handle);
   }
-  assert.deepEqual(await shown((url) => fetch(url, { headers: { accept: TYPE } }), [...objects, first]), []);
+  assert.deepEqual(await shown((url) => fetch(url, { headers: { accept: TYPE } }), [...objects, first, ...pages]), OPEN);
   for (const urls of [[account.url], pages, objects]) {
     assert.deepEqual(await shown((url) => fetch(url, { headers: { accept: 'text/html' } }), urls), OPEN);
   }

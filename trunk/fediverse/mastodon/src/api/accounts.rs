@@ -3,7 +3,9 @@
 use super::{Call, adopt, entities, number, statuses};
 use crate::params::Params;
 use crate::reply::Failure;
-use rhizome_activity::{Follow, Follower, Item, Kind, Mark, Mute, State, actor_number, network, time};
+use rhizome_activity::{
+    Follow, Follower, Item, Kind, Mark, Mute, State, actor_number, network, time,
+};
 use rhizome_home::clock;
 use serde_json::{Value, json};
 

@@ -80,7 +80,8 @@ pub(super) fn neighbour_status(state: &State, theirs: &State, own: &Status<'_>) 
     body["reblogs_count"] = counts.boosts.into();
     body["replies_count"] = replies.iter().filter(|it| it.post.visibility.is_open()).count().into();
     let parent = post.in_reply_to.as_ref().and_then(|uri| theirs.status(uri));
-    if let Some(parent) = parent.filter(|it| it.is_own && it.post.visibility == Visibility::Public) {
+    if let Some(parent) = parent.filter(|it| it.is_own && it.post.visibility == Visibility::Public)
+    {
         body["in_reply_to_id"] = parent.id.to_string().into();
         body["in_reply_to_account_id"] = body["account"]["id"].clone();
     }

@@ -54,8 +54,10 @@ impl<'a> Changes<'a> {
         if description.is_some_and(|text| text.chars().count() > DESCRIPTION_CHARS_MAX) {
             return Err(Failure::invalid("A description can have at most 1,500 characters"));
         }
-        let invalid = || Failure::invalid("A focus must be two numbers from -1 to 1, such as 0,0.5");
-        let focus = get("focus").filter(|it| !it.is_empty()).map(|it| point(it).ok_or_else(invalid));
+        let invalid =
+            || Failure::invalid("A focus must be two numbers from -1 to 1, such as 0,0.5");
+        let focus =
+            get("focus").filter(|it| !it.is_empty()).map(|it| point(it).ok_or_else(invalid));
         Ok(Self { description, focus: focus.transpose()? })
     }
 

@@ -106,9 +106,8 @@ fn posts(reader: &Reader<'_>, params: &Params, query: &Query) -> Vec<Value> {
         params.number("min_id").is_none_or(|it| it < id)
             && params.number("max_id").is_none_or(|it| id < it)
     };
-    let select = |it: &Status<'_>| {
-        query.matches(it.post) && is_from(&it.author) && !state.hides(&it.author)
-    };
+    let select =
+        |it: &Status<'_>| query.matches(it.post) && is_from(&it.author) && !state.hides(&it.author);
     let all = all.into_iter().rev().filter(|(id, _)| is_in_range(*id));
     window(params, POSTS_DEFAULT, all.filter_map(|(id, source)| reader.render(id, source, select)))
 }

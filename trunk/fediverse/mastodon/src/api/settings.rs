@@ -152,7 +152,9 @@ pub(super) fn set_markers(call: &Call<'_>) -> Result<Value, Failure> {
     };
     let marks = call.params.pairs.iter().filter(|(_, value)| !value.is_empty());
     if marks.map(|(key, _)| key).any(|key| key.ends_with("[last_read_id]") && !is_valid(key)) {
-        return Err(Failure::invalid("A marker needs an id, and the timeline home or notifications"));
+        return Err(Failure::invalid(
+            "A marker needs an id, and the timeline home or notifications",
+        ));
     }
     change(call, |Settings { markers, .. }| {
         let mut changed = Map::new();

@@ -48,8 +48,9 @@ pub(super) fn check(path: &[&str], params: &Params) -> Result<(), Failure> {
         _ => &[],
     };
     for (name, harmless, feature) in rules {
-        let is_meant =
-            |key: &str| key.strip_prefix(name).is_some_and(|it| it.is_empty() || it.starts_with('['));
+        let is_meant = |key: &str| {
+            key.strip_prefix(name).is_some_and(|it| it.is_empty() || it.starts_with('['))
+        };
         let mut values = params.pairs.iter().filter(|(key, it)| is_meant(key) && !it.is_empty());
         if values.any(|(_, value)| !harmless.contains(&value.to_lowercase().as_str()))
             || params.files.contains_key(*name)

@@ -72,7 +72,8 @@ pub async fn serve_page_object(
 async fn serve(account: &Account, path: &str, parts: &Parts) -> Reply {
     admission::check_rate(account, parts)?;
     let is_required = account.node.settings().social_signed_fetch;
-    let is_signed = ["signature", "signature-input"].iter().any(|it| parts.headers.contains_key(*it));
+    let is_signed =
+        ["signature", "signature-input"].iter().any(|it| parts.headers.contains_key(*it));
     let signer = match is_signed || is_required {
         true => signer(account, parts).await.map(Some),
         false => Ok(None),
