@@ -1,9 +1,9 @@
 //! Plans and folds of whole exchanges.
 
 mod parsing;
+mod reading;
 mod relays;
 mod threads;
-mod reading;
 
 use crate::delivery::{self, Outcome};
 use crate::inbox::Rejection;

@@ -158,7 +158,7 @@ async fn tag_page(node: &Node, parts: &Parts, name: &str) -> Reply {
     let before = Params::from_query(parts).number("max_id").unwrap_or(u64::MAX);
     let posts = local.posts(|_, post| post.id < before && post.tags.iter().any(|it| it == name));
     let newest = posts.iter().rev().take(PAGE_POSTS);
-    let older = newest.clone().last().filter(|_| posts.len() > PAGE_POSTS).map(|(id, _)| *id);
+    let older = posts.keys().nth_back(PAGE_POSTS - 1).filter(|_| posts.len() > PAGE_POSTS).copied();
     let states: Vec<_> = newest.filter_map(|(id, by)| Some((*id, local.state(by)?))).collect();
     let cards = states.iter().filter_map(|(id, state)| Card::public(state, *id)).collect();
     local.finish(render(StatusCode::OK, &TagPage { name, cards, older }))
