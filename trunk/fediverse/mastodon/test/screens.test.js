@@ -6,7 +6,7 @@ import { addAccount, startHost } from '../../social/test/support/host.js';
 import { mastodonApi, until } from '../../social/test/support/internet.js';
 import { Mock, PUBLIC, TYPE } from '../../social/test/support/mock.js';
 import { isolate } from '../../social/test/support/namespace.js';
-import { png } from './support.js';
+import { APP, png } from './support.js';
 
 const skip = await isolate();
 const ALL = ['public', 'unlisted', 'private', 'direct'];
@@ -39,6 +39,7 @@ test('screens and settings', { skip }, async (t) => {
   await t.test('replies and deletions reach a group', () => groups(context));
   await t.test('follow and mute settings take effect', () => relations(context));
   await t.test('other settings are kept or refused', () => settings(context));
+  await t.test('the pod keeps the settings', () => synced(context));
   await t.test('the operator can require signatures', (t) => signedFetch(t, far));
 });
 
@@ -278,6 +279,14 @@ async function settings({ ana, far, posts }) {
   for (const [path, body, reason, method] of refused) {
     await assert.rejects(ana.api(path, body, method), (error) => /: 422/.test(error) && reason.test(error));
   }
+}
+
+async function synced({ ana, far }) {
+  await ana.api(`accounts/${await idOf(ana, far)}/mute`, { notifications: false });
+  await ana.start();
+  await ana.run('social', 'sync');
+  const kept = { mutes: /"keeps_notifications":true/, follows: /"hides_boosts":true/, posts: /"focus":\[-50,100\]/ };
+  for (const [collection, setting] of Object.entries(kept)) assert.match(JSON.stringify(await ana.run('data', 'ls', collection, ...APP)), setting);
 }
 
 async function signedFetch(t, far) {
