@@ -46,15 +46,19 @@ for (const release of releasesSince('250cd8e3')) {
     await home.run('data', 'set', 'notes/connected', 'n=1', '--wait', 'confirmed', '--timeout', '60s');
     await home.run('social', 'restore', ...recording.words);
     const posts = ({ lists, pictures }) => [pictures, lists.statuses.filter((it) => !it.reblog).map((it) => [it.uri, it.visibility, it.content])];
-    assert.deepEqual(posts(await readHosted((await signIn(home)).token)), posts(recording.expected.hosted));
+    assert.deepEqual(posts(await readHosted((await signIn(home)).token)), posts(corrected(recording.expected.hosted)));
     await assertPosts(recording, home, host, followers);
   });
 }
 
-/** For an unlabelled mention of the account, 250cd8e3 reported no user name, and the actor id as its page. */
+/** 250cd8e3 did not link hashtags. For an unlabelled mention of the account, it reported no user name, and the actor id as its page. */
 function corrected(hosted) {
   const { id, username, url } = hosted.account;
-  return JSON.parse(JSON.stringify(hosted), (_, it) => (it?.id === id && it.username === '' ? { ...it, username, url } : it));
+  const link = '<a href="https://social.pods.test/tags/bees" class="mention hashtag" rel="tag">#<span>bees</span></a>';
+  return JSON.parse(JSON.stringify(hosted), (key, it) => {
+    if (key === 'content') return it.replace('#bees', link);
+    return it?.id === id && it.username === '' ? { ...it, username, url } : it;
+  });
 }
 
 async function assertHost(recording) {
