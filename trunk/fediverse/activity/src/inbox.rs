@@ -2,10 +2,12 @@
 
 mod follows;
 mod posts;
+mod refresh;
 mod relay;
 
 pub use follows::moved;
 pub use posts::{fetched, post};
+pub use refresh::refreshed;
 pub use relay::{Origin, Relay, gone};
 
 use crate::delivery::{Task, Verb};

@@ -136,3 +136,21 @@ fn hashtags_of_stored_posts_are_read_from_their_text() {
     assert_eq!(note["tag"], json!([{ "type": "Hashtag", "href": url, "name": "#विज्ञान" }]));
     assert!(note["content"].as_str().unwrap().contains(&format!(r#"<a href="{url}""#)));
 }
+
+#[test]
+fn a_refresh_does_not_revert_an_undated_edit() {
+    let (mut state, mut served) = (account(), note(NOTE, BO, render::PUBLIC));
+    let mut edited = served.clone();
+    edited["content"] = json!("second");
+    receive(&mut state, BO, "Create", &served).unwrap();
+    receive(&mut state, BO, "Update", &edited).unwrap();
+    served["likes"] = json!({ "totalItems": 3 });
+    for (updated, expected) in [(None, "second"), (Some(time::format(NOW)), "first")] {
+        served["updated"] = json!(updated);
+        let fetched = parse::note(&served, &actor(BO), NOW).unwrap().note;
+        let changes = inbox::refreshed(&state, &actor(BO), &fetched, NOW);
+        commit(&mut state, changes);
+        let status = state.status(NOTE).unwrap();
+        assert_eq!((status.post.html.as_str(), state.counts(&status).likes), (expected, 3));
+    }
+}

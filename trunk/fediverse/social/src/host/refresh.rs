@@ -8,7 +8,6 @@ use super::outbound::{Client, Failure};
 use super::slots::Slots;
 use super::{Account, fetch};
 use lru::LruCache;
-use rhizome_activity::delivery::Task;
 use rhizome_activity::inbox::{self, Origin};
 use rhizome_activity::time::MINUTE_MS;
 use rhizome_activity::{Kind, Viewer, Visibility, may_see};
@@ -142,7 +141,7 @@ async fn post(account: &Account, client: &Client, uri: &str) -> Result<(), ApiEr
     account.append(&mut |state, now_ms| {
         Ok(match &origin {
             Origin::Post(post) if post.1.note.uri == uri => {
-                inbox::fetched(state, &Task::FetchPost(0), &post.0, &post.1.note, now_ms)
+                inbox::refreshed(state, &post.0, &post.1.note, now_ms)
             }
             Origin::Gone => inbox::gone(state, uri, now_ms),
             _ => Vec::new(),

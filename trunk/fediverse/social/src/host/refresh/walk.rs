@@ -6,7 +6,6 @@ use crate::host::fetch::{self, Served};
 use crate::host::outbound::{Client, Failure};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use rhizome_activity::delivery::Task;
 use rhizome_activity::limits::THREAD_REQUESTS_MAX;
 use rhizome_activity::parse::{self, Incoming};
 use rhizome_activity::thread::{Request, Walk};
@@ -134,9 +133,10 @@ impl Batch {
         }
         account.append(&mut |state, now_ms| {
             let mut changes: Vec<Change> = Vec::new();
-            let stored = self.posts.iter().flat_map(|(author, note)| {
-                inbox::fetched(state, &Task::FetchPost(0), author, note, now_ms)
-            });
+            let stored = self
+                .posts
+                .iter()
+                .flat_map(|(author, note)| inbox::refreshed(state, author, note, now_ms));
             for change in
                 stored.chain(self.gone.iter().flat_map(|it| inbox::gone(state, it, now_ms)))
             {
