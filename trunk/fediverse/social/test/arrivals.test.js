@@ -200,7 +200,7 @@ async function bounds(t, world) {
 
   await t.test('endless and circular threads stop at their bounds', async () => {
     const chain = (n, url) => ({ inReplyTo: url(n - 1), replies: { items: [url(n + 1)] } });
-    const circle = (n, url) => ({ inReplyTo: url(500 + ((n + 1) % 3)), replies: { items: [500, 501, 502].map(url) } });
+    const circle = (n, url) => ({ inReplyTo: url(n === 502 ? 500 : n + 1), replies: { items: [500, 501, 502].map(url) } });
     const pages = (n, url) => (n === 500 ? { replies: url(501) } : { type: 'CollectionPage', items: [], next: url(n + 1) });
     // Each of 50 replies has endless pages of its own.
     const wide = (n, url) => {
