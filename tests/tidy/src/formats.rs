@@ -89,6 +89,11 @@ const FORMATS: &[(&str, &str, &str)] = &[
 const OTHERS: &[(&str, &str)] = &[
     ("social.md", "trunk/fediverse/social/fixtures/social-directory-v1.json"),
     ("social.md", "trunk/fediverse/social/fixtures/social-log-v1.json"),
+    ("social.md", "trunk/fediverse/social/fixtures/social-log-v2.json"),
+    ("social.md", "trunk/fediverse/social/fixtures/social-failing-v1.json"),
+    ("social-pod.md", "trunk/fediverse/posting/fixtures/social-call-v2.cbor"),
+    ("social-pod.md", "trunk/fediverse/posting/fixtures/social-items-v1.json"),
+    ("social-pod.md", "trunk/fediverse/posting/fixtures/social-items-v2.json"),
     ("gateway.md", "trunk/sites/gateway/fixtures/gateway-v1.json"),
     ("write-rules.md", "trunk/documents/doc/fixtures/write-rules-v1.cbor"),
     ("ipfs.md", "root/ipfs/fixtures/kubo.ipns-record"),

@@ -23,7 +23,7 @@ for (const release of releasesSince('250cd8e3')) {
     const host = await assertHost(recording);
     await home.start();
     await untilOk('the pod has synced', () => home.run('social', 'sync'));
-    assert.deepEqual(await readStored(recording, home), stored);
+    assertCompleted(await readStored(recording, home), stored);
     assertContains(await readHosted(token), corrected(hosted));
     await assertPosts(recording, home, host, followers);
   });
@@ -59,6 +59,15 @@ function corrected(hosted) {
     if (key === 'content') return it.replace('#bees', link);
     return it?.id === id && it.username === '' ? { ...it, username, url } : it;
   });
+}
+
+/** 250cd8e3 left a follower's direct message on the host. The first sync adds it, and changes nothing else. */
+function assertCompleted(found, recorded) {
+  const isRecorded = ({ path }) => recorded.documents.some((it) => it.path === path);
+  assert.deepEqual({ ...found, documents: found.documents.filter(isRecorded) }, recorded);
+  const [message, marker, ...others] = found.documents.filter((it) => !isRecorded(it));
+  assert.deepEqual([message.fields.author, message.fields.post.html], ['https://fan.mock.test/actor', '<p>Received directly</p>']);
+  assert.deepEqual([marker.path, others], [`synced/${message.path.replace('/', '-')}`, []]);
 }
 
 async function assertHost(recording) {

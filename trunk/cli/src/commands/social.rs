@@ -9,12 +9,12 @@ use crate::render::social as render;
 use clap::{Args, Subcommand};
 use rhizome_api::social::{
     Relation, SocialAccount, SocialDisableRequest, SocialEnableRequest, SocialImportRequest,
-    SocialPostRequest, SocialProgress, SocialRelateRequest, SocialRestoreRequest,
-    SocialSyncRequest, TRUST,
+    SocialMoveRequest, SocialPostRequest, SocialProgress, SocialRelateRequest,
+    SocialRestoreRequest, SocialSyncRequest, TRUST,
 };
 use rhizome_api::{
     ApiError, Empty, Exit, Method, Problem, SocialDisable, SocialEnable, SocialImport, SocialLogin,
-    SocialLogout, SocialPost, SocialRelate, SocialRestore, SocialStatus, SocialSync,
+    SocialLogout, SocialMove, SocialPost, SocialRelate, SocialRestore, SocialStatus, SocialSync,
 };
 use rhizome_home::client::absolute;
 use std::path::{Path, PathBuf};
@@ -69,6 +69,15 @@ pub(crate) enum SocialCommand {
         /// Read the recovery words from a file, or - for standard input [default: prompt].
         #[arg(long, value_name = "FILE")]
         words_file: Option<PathBuf>,
+    },
+    /// Move your followers to an account that lists this one as an alias.
+    Move {
+        /// NAME@DOMAIN, or a profile URL.
+        #[arg(required_unless_present = "undo")]
+        account: Option<String>,
+        /// End the redirect; followers that have moved do not return.
+        #[arg(long, conflicts_with = "account")]
+        undo: bool,
     },
     /// Delete the account from the Fediverse; its posts stay in your pod.
     Disable {
@@ -143,6 +152,7 @@ impl SocialCommand {
             Self::Sync { .. } => SocialSync::NAME,
             Self::Import(_) => SocialImport::NAME,
             Self::Restore { .. } => SocialRestore::NAME,
+            Self::Move { .. } => SocialMove::NAME,
             Self::Disable { .. } => SocialDisable::NAME,
         }
     }
@@ -178,6 +188,7 @@ pub(super) async fn perform(command: SocialCommand, context: &Context) -> Result
         }
         SocialCommand::Import(args) => import(args, context).await?,
         SocialCommand::Restore { words_file } => return restore(words_file, context).await,
+        SocialCommand::Move { account, undo } => return move_to(account, undo, context).await,
         SocialCommand::Disable { confirm, force } => {
             context.must_say("Other servers will drop your posts and followers for good.");
             let question = "Type the account's handle to delete it:";
@@ -230,6 +241,16 @@ async fn import(args: ImportArgs, context: &Context) -> Result<(), ApiError> {
     call::<SocialImport>(&request, context, |it, _| render::imported(it, dry_run)).await.map(drop)
 }
 
+async fn move_to(target: Option<String>, undo: bool, context: &Context) -> Result<Exit, ApiError> {
+    if let Some(target) = &target {
+        context.must_say("Your followers will leave this account, and it will take no new posts.");
+        prompt::confirm(context, &format!("Move them to {}?", clean_line(target))).await?;
+    }
+    let request = SocialMoveRequest { target, undo };
+    let moved = call::<SocialMove>(&request, context, render::moved).await?;
+    Ok(if moved.waiting == 0 { exit(&moved.account) } else { Exit::Partial })
+}
+
 /// Asks for the words only if the address has a key already.
 async fn restore(file: Option<PathBuf>, context: &Context) -> Result<Exit, ApiError> {
     if file.is_none() {
@@ -258,7 +279,8 @@ async fn call<M: Method<Event = SocialProgress, Answer: Clone>>(
     let show = |bar: &Progress, SocialProgress::Progress { done, total }| {
         bar.set(done, Some(total), 0);
     };
-    let answer = Progress::follow(context, "documents", events, show).await?;
+    let unit = if M::NAME == SocialMove::NAME { "followers" } else { "documents" };
+    let answer = Progress::follow(context, unit, events, show).await?;
     if !context.json {
         context.print(&render(&answer, &context.data));
     }

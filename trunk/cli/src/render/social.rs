@@ -5,13 +5,14 @@ use crate::look::Look;
 use crate::render::done;
 use rhizome_api::import::Item;
 use rhizome_api::social::{
-    SocialAccount, SocialCode, SocialImported, SocialSaved, SocialSignedOut,
+    FailingServer, SocialAccount, SocialCode, SocialImported, SocialMoved, SocialSaved,
+    SocialSignedOut,
 };
 
 const ITEMS_SHOWN: usize = 10;
 
 /// The account and its sync state.
-pub(crate) fn account(account: &SocialAccount, _: &Look) -> String {
+pub(crate) fn account(account: &SocialAccount, look: &Look) -> String {
     let posts = counted(account.posts, "post", "posts");
     if !account.enabled {
         return format!("{} is disabled. Your pod keeps {posts}.\n", clean_line(&account.handle));
@@ -20,6 +21,10 @@ pub(crate) fn account(account: &SocialAccount, _: &Look) -> String {
     let here = counted(account.only_here, "change", "changes");
     let sync = match (&account.host_error, account.only_here, account.only_on_host) {
         (Some(error), ..) => format!("{here} to upload; {error}"),
+        (None, 0, 0) if account.unkept_messages > 0 => "incomplete".to_owned(),
+        (None, 0, 0) if !account.failing_servers.is_empty() => {
+            "up to date with the host, but deliveries fail".to_owned()
+        }
         (None, 0, 0) => "up to date".to_owned(),
         (None, _, there) => format!("{here} to upload, {} only on the host", count(there)),
     };
@@ -35,7 +40,40 @@ pub(crate) fn account(account: &SocialAccount, _: &Look) -> String {
         text += &field("Held", &format!("the deletion of {} posts", count(account.held_deletions)));
         text += &field("", "rhizome social sync --confirm-deletions, or --undo-deletions");
     }
-    text
+    if account.unkept_messages > 0 {
+        let messages = counted(account.unkept_messages, "message", "messages");
+        text +=
+            &field("Not kept", &format!("{messages}, over the quota or the limit for strangers"));
+        text += &field("", "delete documents in `received`; the host drops messages after 30 days");
+    }
+    text.extend(account.moved_to.as_ref().map(|target| field("Moved to", target)));
+    let failing = account.failing_servers.iter();
+    text + &lines("Failing", failing.map(|it| format!("{}: {}", it.server, failure(it, look))))
+}
+
+/// What is wrong with a server, and what the host does about it.
+pub(crate) fn failure(server: &FailingServer, look: &Look) -> String {
+    let next = match server.waiting {
+        0 if server.gone => "nothing more is sent".to_owned(),
+        0 => "not retried".to_owned(),
+        waiting => counted(waiting, "activity waits", "activities wait"),
+    };
+    format!("{}; {next}; first failed {}", clean_line(&server.reason), look.when(server.since_ms))
+}
+
+/// The result of `social move`.
+pub(crate) fn moved(answer: &SocialMoved, look: &Look) -> String {
+    let summary = match (&answer.account.moved_to, answer.waiting) {
+        (None, _) => done("The account redirects to no other.", look),
+        (Some(target), 0) => {
+            done(&format!("Asked your followers to follow {}", clean_line(target)), look)
+        }
+        (Some(_), waiting) => {
+            let followers = counted(waiting, "follower has", "followers have");
+            format!("Moved, but {followers} not been reached. The host tries for a week.\n")
+        }
+    };
+    summary + &account(&answer.account, look)
 }
 
 /// The result of `social post`. Only public and unlisted posts have a page.
@@ -89,8 +127,11 @@ pub(crate) fn imported(answer: &SocialImported, dry_run: bool) -> String {
 }
 
 fn items(label: &str, items: &[Item]) -> String {
-    let shown = items.iter().take(ITEMS_SHOWN).map(|it| format!("{}: {}", it.path, it.reason));
-    let rest = items.len().saturating_sub(ITEMS_SHOWN);
+    lines(label, items.iter().map(|it| format!("{}: {}", it.path, it.reason)))
+}
+
+fn lines(label: &str, all: impl ExactSizeIterator<Item = String>) -> String {
+    let (rest, shown) = (all.len().saturating_sub(ITEMS_SHOWN), all.take(ITEMS_SHOWN));
     let more = (rest > 0).then(|| format!("{rest} more; --json lists them"));
     shown.chain(more).map(|line| field(label, &line)).collect()
 }

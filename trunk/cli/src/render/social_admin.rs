@@ -2,9 +2,11 @@
 
 use crate::format::{clean_line, counted};
 use crate::look::Look;
-use crate::render::done;
+use crate::render::{done, social};
 use crate::table::Table;
 use rhizome_api::social_admin::{ModerationAnswer, SocialOverview};
+
+const FAILURES_SHOWN: usize = 20;
 
 pub(crate) fn status(answer: &SocialOverview, look: &Look) -> String {
     let mut text = match answer.domains.join(", ").as_str() {
@@ -18,12 +20,36 @@ pub(crate) fn status(answer: &SocialOverview, look: &Look) -> String {
     for account in &answer.accounts {
         let state = match account.suspended {
             Some(_) => "suspended",
+            None if !account.failing_servers.is_empty() => "deliveries fail",
             None if account.pending => "work pending",
             None => "idle",
         };
         table.row(&[&account.handle, &account.tenant, state]);
     }
-    if answer.accounts.is_empty() { text } else { text + &table.text(look) }
+    if answer.accounts.is_empty() {
+        text
+    } else {
+        text + &table.text(look) + &failures(answer, look)
+    }
+}
+
+/// The failing servers with the most waiting activities.
+fn failures(answer: &SocialOverview, look: &Look) -> String {
+    let accounts = answer.accounts.iter();
+    let mut all: Vec<_> =
+        accounts.flat_map(|of| of.failing_servers.iter().map(|it| (it, &of.handle))).collect();
+    all.sort_by_key(|(failing, _)| std::cmp::Reverse(failing.waiting));
+    let mut table = Table::new(&["failing server", "account", "failure"]);
+    for (failing, handle) in all.iter().take(FAILURES_SHOWN) {
+        table.row(&[&clean_line(&failing.server), handle, &social::failure(failing, look)]);
+    }
+    match all.len() {
+        0 => String::new(),
+        1..=FAILURES_SHOWN => format!("\n{}", table.text(look)),
+        more => {
+            format!("\n{}{} more; --json lists them\n", table.text(look), more - FAILURES_SHOWN)
+        }
+    }
 }
 
 pub(crate) fn blocks(answer: &SocialOverview, look: &Look) -> String {

@@ -443,6 +443,10 @@ with_folder_rows! {
     SocialRestore = "social.restore":
         social::SocialRestoreRequest => social::SocialAccount, social::SocialProgress
         { apps: No, space: No, lens: No, console: No, audit: No };
+    /// Moves the Fediverse account's followers to an account on any server.
+    SocialMove = "social.move":
+        social::SocialMoveRequest => social::SocialMoved, social::SocialProgress
+        { apps: No, space: No, lens: No, console: No, audit: No };
     /// Deletes the Fediverse account from its host.
     SocialDisable = "social.disable": social::SocialDisableRequest => social::SocialAccount
         { apps: No, space: No, lens: No, console: No, audit: No };

@@ -52,6 +52,52 @@ pub struct SocialAccount {
     /// Why the host's copy could not be read. `only_on_host` is then unknown.
     #[serde(default)]
     pub host_error: Option<String>,
+    /// Up to 100 servers to which deliveries fail.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failing_servers: Vec<FailingServer>,
+    /// Number of received messages that exceed a limit. The host drops them after 30 days.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub unkept_messages: u64,
+    /// The id of the account to which the followers were moved.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub moved_to: Option<String>,
+}
+
+/// A server that did not accept an account's activities.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct FailingServer {
+    /// Its DNS name.
+    pub server: String,
+    /// The latest HTTP status or connection error.
+    pub reason: String,
+    /// When it first failed, in Unix milliseconds.
+    pub since_ms: u64,
+    /// Number of activities that wait for it.
+    pub waiting: u64,
+    /// When the next attempt is due, in Unix milliseconds.
+    pub retry_ms: Option<u64>,
+    /// Whether its inbox has responded with 410, so that nothing more is sent there.
+    pub gone: bool,
+}
+
+/// Moves the followers to another account, or cancels that.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct SocialMoveRequest {
+    /// `NAME@DOMAIN` or a profile URL. That account must list this one as an alias.
+    #[serde(default)]
+    pub target: Option<String>,
+    /// Whether to end the redirect instead. Followers that have moved do not return.
+    #[serde(default)]
+    pub undo: bool,
+}
+
+/// The result of a move.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct SocialMoved {
+    /// The account afterwards.
+    pub account: SocialAccount,
+    /// Number of followers whose servers have not been reached yet. The host keeps trying.
+    pub waiting: u64,
 }
 
 /// Syncs the account with its host now.
@@ -202,4 +248,8 @@ pub struct SocialDisableRequest {
     /// Whether to continue although changes that exist only on the host cannot be saved.
     #[serde(default)]
     pub force: bool,
+}
+
+fn is_zero<T: Default + PartialEq>(number: &T) -> bool {
+    *number == T::default()
 }

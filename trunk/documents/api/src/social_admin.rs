@@ -1,5 +1,6 @@
 //! An operator's control over a host's fediverse accounts.
 
+use crate::social::FailingServer;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -74,6 +75,9 @@ pub struct HostedAccount {
     pub suspended: Option<String>,
     /// Whether it has unfinished deliveries or open polls.
     pub pending: bool,
+    /// Up to 100 servers to which its deliveries fail.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub failing_servers: Vec<FailingServer>,
 }
 
 /// A blocked remote domain.

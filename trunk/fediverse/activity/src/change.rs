@@ -67,7 +67,7 @@ pub enum Change {
         /// Further targets.
         targets: Vec<Target>,
     },
-    /// Moves a target's cursor, or postpones it.
+    /// Ends or postpones tasks of one target.
     Progress(Progress),
     /// Takes, renews or releases the right to deliver.
     Lease(Option<Lease>),
@@ -77,6 +77,8 @@ pub enum Change {
     MediaBytes(i64),
     /// The account has moved to this actor.
     Moved(String),
+    /// The move is cancelled.
+    Returned,
     /// The account is deleted once its deliveries end.
     Closed,
 }

@@ -3,15 +3,21 @@
 //! Each target has a cursor into the log's tasks. A task names a post but does not contain it, so
 //! text that is deleted before its delivery is never sent.
 
-use crate::time::{DAY_MS, HOUR_MS, MINUTE_MS};
+mod cursor;
+mod health;
+mod subject;
+#[cfg(test)]
+mod tests;
+
+pub use cursor::{Cursor, Outcome, Progress};
+pub use health::{Failures, Outage, outages};
+
 use crate::{Booster, Change, Mark, Notification, NotificationKind, State, edit};
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
+use subject::Subject;
 
-const BACKOFF_MS_MAX: u64 = 6 * HOUR_MS;
-const TASK_AGE_MS_MAX: u64 = 7 * DAY_MS;
-
-/// Where a task is performed. One target's tasks run in order.
+/// Where a task is performed. One target's tasks about one object run in order.
 #[derive(Clone, Debug, Deserialize, Eq, Ord, PartialEq, PartialOrd, Serialize)]
 #[serde(into = "String", try_from = "String")]
 pub enum Target {
@@ -116,28 +122,6 @@ pub struct Lease {
     pub until_ms: u64,
 }
 
-/// The stored result of attempts on one target.
-#[derive(Clone, Debug, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Progress {
-    /// Whose cursor moves.
-    pub target: Target,
-    /// Tasks up to this id are finished or abandoned.
-    pub through: u64,
-    /// After a failure, the time of the next attempt.
-    pub retry_ms: Option<u64>,
-}
-
-/// How an attempt ended.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub enum Outcome {
-    /// The task succeeded, or can never succeed.
-    Finished,
-    /// The target no longer exists, or is blocked.
-    Gone,
-    /// A transient failure, with the server's `Retry-After` in milliseconds, or 0.
-    Failed(u64),
-}
-
 /// The unfinished tasks of an account.
 #[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
 pub struct Deliveries {
@@ -146,16 +130,6 @@ pub struct Deliveries {
     /// By time-ordered id, with the number of cursors that have not passed it.
     tasks: BTreeMap<u64, (Task, usize)>,
     cursors: BTreeMap<Target, Cursor>,
-}
-
-/// What one target has yet to receive.
-#[derive(Clone, Debug, Default, Deserialize, Eq, PartialEq, Serialize)]
-pub struct Cursor {
-    /// Task ids, ascending.
-    pub tasks: VecDeque<u64>,
-    /// Failed attempts since the last success.
-    pub failures: u32,
-    retry_ms: u64,
 }
 
 impl Target {
@@ -190,36 +164,6 @@ impl TryFrom<String> for Target {
     }
 }
 
-impl Outcome {
-    /// Classifies an inbox's response. A 401 can mean that the server could not fetch our key.
-    #[must_use]
-    pub fn of_status(status: u16, retry_after_ms: u64) -> Self {
-        match status {
-            410 => Self::Gone,
-            401 | 408 | 429 | 500 | 502.. => Self::Failed(retry_after_ms),
-            _ => Self::Finished,
-        }
-    }
-}
-
-impl Cursor {
-    /// The progress after an attempt on `task`; all earlier tasks are finished.
-    #[must_use]
-    pub fn progress(&self, target: Target, task: u64, outcome: Outcome, now_ms: u64) -> Progress {
-        let (through, retry_ms) = match outcome {
-            Outcome::Finished => (task, None),
-            Outcome::Gone => (self.tasks.back().copied().unwrap_or(task), None),
-            Outcome::Failed(requested_ms) => {
-                let backoff_ms = (MINUTE_MS << self.failures.min(16)).min(BACKOFF_MS_MAX);
-                let expired = now_ms.saturating_sub(TASK_AGE_MS_MAX) << 16;
-                let wait_ms = backoff_ms.max(requested_ms.min(DAY_MS));
-                (expired.max(task.saturating_sub(1)), Some(now_ms + wait_ms))
-            }
-        };
-        Progress { target, through, retry_ms }
-    }
-}
-
 impl Deliveries {
     /// The number of targets with unfinished tasks.
     #[must_use]
@@ -227,15 +171,36 @@ impl Deliveries {
         self.cursors.len()
     }
 
-    /// The number of targets whose last attempt failed.
+    /// The number of targets whose tasks all wait for a retry.
     #[must_use]
-    pub fn failing(&self) -> usize {
-        self.cursors.values().filter(|cursor| cursor.failures > 0).count()
+    pub fn failing(&self, now_ms: u64) -> usize {
+        self.pending() - self.due(now_ms).count()
     }
 
-    /// The targets that are not in backoff.
+    /// The targets with a task that is not in backoff.
     pub fn due(&self, now_ms: u64) -> impl Iterator<Item = (&Target, &Cursor)> {
-        self.cursors.iter().filter(move |(_, cursor)| cursor.retry_ms <= now_ms)
+        self.cursors.iter().filter(move |(target, cursor)| self.due_ms(target, cursor) <= now_ms)
+    }
+
+    /// A target's queue, if it has unfinished tasks.
+    #[must_use]
+    pub fn cursor(&self, target: &Target) -> Option<&Cursor> {
+        self.cursors.get(target)
+    }
+
+    /// The tasks to attempt at a target now. They must run in this order, until one fails.
+    #[must_use]
+    pub fn ready(&self, target: &Target, now_ms: u64) -> Vec<u64> {
+        let ready = |cursor: &Cursor| cursor.ready(|id| self.subject(id, target), now_ms);
+        self.cursor(target).map_or_else(Vec::new, ready)
+    }
+
+    fn due_ms(&self, target: &Target, cursor: &Cursor) -> u64 {
+        cursor.due_ms(|id| self.subject(id, target))
+    }
+
+    fn subject<'a>(&'a self, id: u64, target: &'a Target) -> Subject<'a> {
+        self.task(id).map_or(Subject::Object(target.url()), |task| Subject::of(id, task, target))
     }
 
     /// An unfinished task.
@@ -257,17 +222,15 @@ impl Deliveries {
         }
     }
 
-    pub(crate) fn advance(&mut self, progress: &Progress) {
+    pub(crate) fn advance(&mut self, progress: &Progress, failures: &mut Failures) {
         let Some(cursor) = self.cursors.get_mut(&progress.target) else { return };
-        let passed = cursor.tasks.partition_point(|id| *id <= progress.through);
-        for id in cursor.tasks.drain(..passed) {
+        for id in cursor.advance(progress) {
             match self.tasks.get_mut(&id) {
                 Some((_, waiting)) if *waiting > 1 => *waiting -= 1,
                 _ => drop(self.tasks.remove(&id)),
             }
         }
-        cursor.failures = progress.retry_ms.map_or(0, |_| cursor.failures.saturating_add(1));
-        cursor.retry_ms = progress.retry_ms.unwrap_or(0);
+        failures.record(progress, cursor.has_held());
         if cursor.tasks.is_empty() {
             self.cursors.remove(&progress.target);
         }
@@ -285,8 +248,19 @@ impl Deliveries {
 /// When the account next has work: a delivery, or a poll to close.
 #[must_use]
 pub fn next_due_ms(state: &State) -> Option<u64> {
-    let retries = state.deliveries.cursors.values().map(|cursor| cursor.retry_ms);
+    let all = &state.deliveries;
+    let retries = all.cursors.iter().map(|(target, cursor)| all.due_ms(target, cursor));
     retries.chain(state.open_polls.values().copied()).min()
+}
+
+/// The followers that have yet to get the current `Move`, and how many are not in backoff.
+#[must_use]
+pub fn unsent_moves(state: &State, now_ms: u64) -> (usize, usize) {
+    let (all, current) = (&state.deliveries, state.moved_to.clone().map(Task::Move));
+    let is_move = |id: &u64| current.is_some() && all.task(*id) == current.as_ref();
+    let unsent = all.cursors.iter().filter(|(_, cursor)| cursor.tasks.iter().any(is_move));
+    let is_due = |target| all.ready(target, now_ms).iter().any(is_move);
+    (unsent.clone().count(), unsent.filter(|(target, _)| is_due(*target)).count())
 }
 
 /// Announces the results of the polls that have ended.

@@ -96,6 +96,13 @@ pub fn move_to(state: &State, target: &str) -> Vec<Change> {
     vec![Change::Moved(target.to_owned()), Change::Schedule { task, followers: false, targets }]
 }
 
+/// Ends the redirect. Followers that have moved stay with the other account.
+#[must_use]
+pub fn cancel_move(state: &State) -> Vec<Change> {
+    let update = Change::Schedule { task: Task::UpdateActor, followers: true, targets: Vec::new() };
+    if state.moved_to.is_some() { vec![Change::Returned, update] } else { Vec::new() }
+}
+
 /// Closes the account, and tells its followers and the accounts that it follows.
 #[must_use]
 pub fn close(state: &State) -> Vec<Change> {

@@ -24,7 +24,7 @@ pub enum Kind {
     Follow,
     /// Keyed by the decimal [`crate::post_id`].
     Post,
-    /// Mentions by followed accounts, keyed by post URI.
+    /// Direct messages, mentions and replies, keyed by post URI.
     Received,
     /// Keyed by post URI.
     Like,
@@ -54,7 +54,7 @@ pub enum Item {
     Follow(Follow),
     /// An own post.
     Post(Box<Post>),
-    /// A mention by a followed account.
+    /// A direct message, mention or reply.
     Received(Box<Note>),
     /// A liked post.
     Like(Mark),

@@ -8,6 +8,7 @@ mod access;
 mod address;
 mod change;
 pub mod conversation;
+pub mod conversations;
 mod counts;
 pub mod delivery;
 pub mod edit;

@@ -22,6 +22,10 @@ pub const FEED_ITEMS_MAX: usize = 2_000;
 pub const FEED_AGE_MS_MAX: u64 = 30 * crate::time::DAY_MS;
 /// Mentions in one hour from one domain's accounts that are neither followed nor followers.
 pub const STRANGER_MENTIONS_MAX: usize = 20;
+/// The entries and bytes of strangers' messages that the pod keeps.
+pub const STRANGERS_KEPT_MAX: (usize, usize) = (10_000, 16 << 20);
+/// One domain's share of [`STRANGERS_KEPT_MAX`].
+pub const DOMAIN_KEPT_MAX: (usize, usize) = (2_000, 4 << 20);
 /// The recorded likes of one post, and likewise its boosts and voters.
 pub const REACTIONS_MAX: usize = 10_000;
 /// Unfinished tasks at which other servers can add no more.

@@ -259,6 +259,7 @@ pub fn task(
         Task::Create(post) => create(&note(state, *post, viewer, now_ms)?),
         Task::Update(post) => wrap("Update", &id, &note(state, *post, viewer, now_ms)?),
         Task::UpdateActor => simple("Update", PUBLIC, actor(state, key_pem)),
+        Task::Move(new) if state.moved_to.as_ref() != Some(new) => return None,
         Task::Move(new) => {
             let mut activity = simple("Move", &format!("{own}/followers"), json!(own));
             activity["target"] = json!(new);

@@ -2,7 +2,7 @@
 
 mod fold;
 
-use crate::delivery::Deliveries;
+use crate::delivery::{Deliveries, Failures};
 use crate::{Actor, Address, Entry, Feed, Follow, Follower, Item, Kind, PROFILE_KEY, Poll, Post};
 use crate::{Profile, TimelineItem, html, network};
 use serde::{Deserialize, Serialize};
@@ -25,6 +25,8 @@ pub struct State {
     pub feed: Feed,
     /// What remains to be sent or fetched.
     pub deliveries: Deliveries,
+    #[serde(default)]
+    pub(crate) failures: Failures,
     /// The actor that replaces this one.
     pub moved_to: Option<String>,
     /// Whether the owner has deleted the account.

@@ -160,7 +160,7 @@ fn only_the_author_changes_a_post_and_late_copies_are_ignored() {
 }
 
 #[test]
-fn strangers_are_limited_and_their_posts_expire() {
+fn strangers_are_limited_and_only_their_messages_outlast_the_feed() {
     let mut state = account();
     assert_eq!(receive(&mut state, CY, "Create", &note(NOTE, CY, render::PUBLIC)), Ok(0));
     for index in 0..=limits::STRANGER_MENTIONS_MAX {
@@ -168,6 +168,12 @@ fn strangers_are_limited_and_their_posts_expire() {
         assert_eq!(outcome == Err(Rejection::Excess), index == limits::STRANGER_MENTIONS_MAX);
     }
     receive(&mut state, BO, "Create", &note(NOTE, BO, ANA)).unwrap();
+    state.expire(NOW + 31 * DAY_MS);
+    assert_eq!(state.feed.note_ids.len(), limits::STRANGER_MENTIONS_MAX + 1);
+    let kept = Vec::from_iter(state.live(Kind::Received).map(|(uri, _)| uri.to_owned()));
+    for uri in kept.iter().filter(|uri| *uri != NOTE) {
+        write(&mut state, &Edit::delete(Kind::Received, uri, NOW)).unwrap();
+    }
     state.expire(NOW + 31 * DAY_MS);
     assert_eq!(state.feed.note_ids.keys().collect::<Vec<_>>(), [NOTE]);
     assert!(state.feed.actor(CY).is_none() && state.feed.actor(BO).is_some());

@@ -22,7 +22,8 @@ pub(crate) const COLLECTION: &str = "social";
 const LINK_PATH: &str = "social/own";
 const KEYS: &str = "social-keys";
 const KEY_INFO: &[u8] = b"rhizome social key v1";
-const VERSION: u64 = 1;
+/// Only a link with `moved_to` is written in version 2, which an older pod must not rewrite.
+const VERSION: u64 = 2;
 
 /// The connection between the documents and a hosted account.
 #[derive(Clone, Deserialize, Serialize)]
@@ -37,6 +38,9 @@ pub(crate) struct Link {
     pub(crate) enabled: bool,
     /// The previous cloud peer, until it has delivered its `Move`.
     pub(crate) leaving: Option<String>,
+    /// The actor on another server to which the followers were moved.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) moved_to: Option<String>,
 }
 
 #[derive(Deserialize, Serialize)]
@@ -143,7 +147,7 @@ fn decode<T: DeserializeOwned>(fields: Value) -> Result<T, ApiError> {
 }
 
 async fn set(identity: &Identity, path: &str, mut fields: Value) -> Result<(), ApiError> {
-    fields["version"] = VERSION.into();
+    fields["version"] = if fields.get("moved_to").is_some() { VERSION } else { 1 }.into();
     write(identity, rhizome_request::set(path, &fields, &Merge::All(false))?).await
 }
 

@@ -12,8 +12,10 @@ mod document;
 mod import;
 mod keyring;
 mod life_cycle;
+mod moving;
 mod plan;
 mod protocol;
+mod released;
 mod responder;
 mod store;
 mod sync;
@@ -42,6 +44,7 @@ pub fn register(features: &mut Features, open_source: OpenSource) {
     rhizome_node::add_methods! { features;
         plain SocialEnable => life_cycle::enable;
         stream SocialRestore => life_cycle::restore;
+        stream SocialMove => moving::run;
         plain SocialDisable => life_cycle::disable;
         bare SocialStatus => commands::status;
         stream SocialSync => commands::sync_now;

@@ -22,8 +22,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc::Sender;
 
-const MOVE_POLL: Duration = Duration::from_millis(500);
-const MOVE_POLLS_MAX: u32 = 1_200;
+pub(crate) const MOVE_POLL: Duration = Duration::from_millis(500);
+pub(crate) const MOVE_POLLS_MAX: u32 = 1_200;
 
 pub(crate) async fn enable(
     caller: &Caller,
@@ -116,15 +116,15 @@ async fn relocate(
     let old = Link::read(identity)?.filter(|link| link.enabled);
     let host = handle_host(identity, old.as_ref()).await?;
     let (address, account) = create(client, &host, words).await?;
-    let mut link =
-        Link { address, host, era: account.clone(), account, enabled: true, leaving: None };
+    let (era, leaving, moved_to) = (account.clone(), None, None);
+    let mut link = Link { address, host, era, account, enabled: true, leaving, moved_to };
     if let Some(old) = old {
         let is_moving = has_old_host && old.host != link.host;
         if is_moving {
             drain(client, &old).await?;
         }
         if old.address == link.address {
-            (link.era, link.leaving) = (old.era, old.leaving);
+            (link.era, link.leaving, link.moved_to) = (old.era, old.leaving, old.moved_to);
         } else {
             let (former, actor) = (old.address.actor(), link.address.actor());
             change_profile(identity, |profile| {
@@ -132,7 +132,11 @@ async fn relocate(
                 profile.also_known_as.push(former);
             })
             .await?;
-            link.leaving = is_moving.then_some(old.host);
+            match old.moved_to.filter(|_| is_moving) {
+                // The followers belong to that account now, and must not be called back.
+                Some(target) => deliver_move(client, &old.host, &target).await?,
+                None => link.leaving = is_moving.then_some(old.host),
+            }
         }
     }
     link.save(identity).await.map(|()| link)
@@ -197,12 +201,22 @@ async fn finish(
     mut link: Link,
     progress: Progress<'_>,
 ) -> Result<SocialAccount, ApiError> {
-    let account = sync::run(client, &link, progress).await?;
+    let mut account = sync::run(client, &link, progress).await?;
+    if let Some(target) = &link.moved_to {
+        client.call(&link.host, Request::Move(target.clone())).await?;
+        account.moved_to = Some(target.clone());
+    }
     let Some(old) = link.leaving.take() else { return Ok(account) };
+    deliver_move(client, &old, &link.address.actor()).await?;
+    link.save(&client.identity).await.map(|()| account)
+}
+
+/// Has a host that is about to go send `Move`, and waits until it has nothing left to deliver.
+async fn deliver_move(client: &Client, host: &str, target: &str) -> Result<(), ApiError> {
     let mut waiting = 0;
     for _ in 0..MOVE_POLLS_MAX {
         let failing;
-        (waiting, failing) = match client.call(&old, Request::Move(link.address.actor())).await {
+        (waiting, failing) = match client.call(host, Request::Move(target.to_owned())).await {
             Ok(Response::Deliveries { pending, failing }) => (pending, failing),
             Err(error) if error.id == Problem::NOT_FOUND.id => (0, 0),
             Err(error) => return Err(error),
@@ -217,7 +231,7 @@ async fn finish(
         let message = format!("the old host is still retrying deliveries ({waiting} left)");
         return Err(ApiError::new(Problem::MOVE_INCOMPLETE, message).hint("repeat this later"));
     }
-    link.save(&client.identity).await.map(|()| account)
+    Ok(())
 }
 
 async fn change_profile(

@@ -2,26 +2,33 @@
 
 use crate::document::hash;
 use crate::protocol::{BATCH_ENTRIES_MAX, Outcome, PAGE_ENTRIES_MAX, Request, Response, Summary};
-use crate::protocol::{Upload, checksum, from_frame, to_frame};
+use crate::protocol::{Health, Protocol, Upload, checksum, from_frame, to_frame};
+use crate::released;
 use rhizome_activity::{Change, Edit, Item, Kind, State, edit, html};
+use rhizome_activity::{conversations, delivery};
 use rhizome_api::{ApiError, Problem};
+use rhizome_home::clock;
 use rhizome_mastodon::{sessions, uploads};
 use rhizome_node::{Identity, Node, PeerStream};
-use rhizome_social::{Account, refused};
+use rhizome_social::{Account, keep_cached, refused};
+use std::borrow::Cow;
 
 /// Serves one request.
 pub(crate) async fn serve(node: Node, stream: PeerStream) {
     let PeerStream { identity, device, mut sender, mut receiver } = stream;
     let Ok(Some(frame)) = receiver.receive().await else { return };
+    let mut protocol = Protocol::V1;
     let response = async {
         rhizome_host::sponsoring::authorize(&node, &identity, device).await?;
-        respond(&node, &identity, &device.to_string(), from_frame(&frame)?).await
+        let (version, request) = from_frame(&frame)?;
+        protocol = version;
+        respond(&node, &identity, &device.to_string(), request, version).await
     };
     let response = response.await.unwrap_or_else(|error| {
         tracing::debug!(?error, "refused a social request");
         Response::Refused { problem: error.id, message: error.message }
     });
-    if sender.send(&to_frame(&response)).await.is_ok() {
+    if sender.send(&to_frame(protocol, &response)).await.is_ok() {
         let _ = sender.finish().await;
     }
 }
@@ -46,6 +53,7 @@ async fn respond(
     tenant: &Identity,
     device: &str,
     request: Request,
+    protocol: Protocol,
 ) -> Result<Response, ApiError> {
     let account = match &request {
         Request::Create(key) => Some(Account::create(node, tenant, key)?),
@@ -65,19 +73,20 @@ async fn respond(
             address: account.address.clone(),
             account: Some(account.id.clone()),
         },
-        Request::List(after) => {
+        Request::List(_) if account.state()?.moved_to.is_some() => {
+            let message = "the account has moved to another host";
+            return Err(ApiError::new(Problem::PRECONDITION, message));
+        }
+        Request::List(after) | Request::ListMoved(after) => {
             // Also repairs a revocation that failed when the control log changed.
             revoke_removed(node, tenant).await?;
-            if after == 0 && account.suspended.is_none() {
-                uploads::expire(&account)?;
-            }
-            list(&account, after)?
+            list(&account, after, protocol)?
         }
         Request::Get(kind, keys) => {
             let (state, keys) = (account.state()?, keys.iter().take(BATCH_ENTRIES_MAX));
-            Response::Entries(keys.map(|key| stored(&state, kind, key)).collect())
+            Response::Entries(keys.map(|key| stored(&state, kind, key, protocol)).collect())
         }
-        Request::Put(kind, batch) => Response::Entries(put(&account, kind, batch).await?),
+        Request::Put(kind, batch) => Response::Entries(put(&account, kind, batch, protocol).await?),
         Request::GetPicture(name) => {
             Response::Picture(uploads::read(&account, &name)?.map(Into::into))
         }
@@ -87,22 +96,52 @@ async fn respond(
         Request::Resolve(name) => resolve(&account, &name).await?,
         Request::Login => Response::Code(sessions::login_code(&account, device)?),
         Request::Logout => Response::Apps(sessions::revoke_devices(&account, |_| true)?),
-        Request::Move(target) => {
-            if account.state()?.moved_to.as_ref() != Some(&target) {
-                account.move_to(&target).await?;
-            }
-            let deliveries = &account.state()?.deliveries;
-            Response::Deliveries { pending: deliveries.pending(), failing: deliveries.failing() }
-        }
+        Request::Move(target) => move_to(&account, &target).await?,
+        Request::CancelMove => account.commit(|state, _| {
+            account.check_growth(state, 0).map(|()| (edit::cancel_move(state), Response::Done))
+        })?,
+        Request::Health => Response::Health(health(&*account.state()?)),
         Request::Close => account.close(true).map(|()| Response::Done)?,
     })
 }
 
-fn list(account: &Account, after: u64) -> Result<Response, ApiError> {
-    let state = account.state()?;
-    if state.moved_to.is_some() {
-        return Err(ApiError::new(Problem::PRECONDITION, "the account has moved to another host"));
+async fn move_to(account: &Account, target: &str) -> Result<Response, ApiError> {
+    if account.state()?.moved_to.as_deref() != Some(target) {
+        account.move_to(target).await?;
     }
+    let deliveries = &account.state()?.deliveries;
+    let (pending, failing) = (deliveries.pending(), deliveries.failing(clock::now_ms()));
+    Ok(Response::Deliveries { pending, failing })
+}
+
+fn health(state: &State) -> Health {
+    let (unsent_moves, due_moves) = delivery::unsent_moves(state, clock::now_ms());
+    Health {
+        outages: delivery::outages(state, clock::now_ms()),
+        unkept: conversations::unkept(state).count(),
+        moved_to: state.moved_to.clone(),
+        unsent_moves,
+        due_moves,
+    }
+}
+
+/// An item as a device with that protocol gets it.
+fn view(item: &Item, protocol: Protocol) -> Cow<'_, Item> {
+    match protocol {
+        Protocol::V1 => Cow::Owned(released::reduce(item)),
+        Protocol::V2 => Cow::Borrowed(item),
+    }
+}
+
+fn list(account: &Account, after: u64, protocol: Protocol) -> Result<Response, ApiError> {
+    if after == 0 && account.suspended.is_none() {
+        uploads::expire(account)?;
+    }
+    // A host that cannot write must still let the pod save what it has.
+    if let Err(error) = keep_cached(account) {
+        tracing::warn!(%error, "cannot store received fediverse messages");
+    }
+    let state = account.state()?;
     let all = state.entries.iter();
     let all = all.flat_map(|(kind, entries)| entries.iter().map(move |(key, it)| (*kind, key, it)));
     let checksum = checksum(all.clone().map(|(_, _, entry)| (entry.revision, entry.updated_ms)));
@@ -113,21 +152,33 @@ fn list(account: &Account, after: u64) -> Result<Response, ApiError> {
         key: key.clone(),
         revision: entry.revision,
         updated_ms: entry.updated_ms,
-        hash: entry.item.as_ref().map(hash),
+        hash: entry.item.as_ref().map(|item| hash(&view(item, protocol))),
         bytes: entry.item.as_ref().map_or(0, Item::bytes),
     });
     Ok(Response::Listed { account: account.id.clone(), checksum, entries: entries.collect() })
 }
 
-fn stored(state: &State, kind: Kind, key: &str) -> Outcome {
-    let entry = state.entry(kind, key).cloned();
-    entry.map_or(Outcome::Stale, |it| Outcome::Stored { revision: it.revision, item: it.item })
+fn stored(state: &State, kind: Kind, key: &str, protocol: Protocol) -> Outcome {
+    let Some(entry) = state.entry(kind, key) else { return Outcome::Stale };
+    let item = entry.item.as_ref().map(|item| view(item, protocol).into_owned());
+    Outcome::Stored { revision: entry.revision, item }
+}
+
+/// Refuses an edit that would drop fields which the device has never seen.
+fn check_lossless(state: &State, edit: &Edit, protocol: Protocol) -> Result<(), ApiError> {
+    let old = state.item(edit.kind, &edit.key).filter(|_| edit.item.is_some());
+    if protocol == Protocol::V2 || old.is_none_or(released::fits) {
+        return Ok(());
+    }
+    let message = "the change would lose newer settings; update Rhizome on this device";
+    Err(ApiError::new(Problem::FORMAT, message))
 }
 
 async fn put(
     account: &Account,
     kind: Kind,
     mut batch: Vec<Upload>,
+    protocol: Protocol,
 ) -> Result<Vec<Outcome>, ApiError> {
     batch.truncate(BATCH_ENTRIES_MAX);
     let (mut edits, mut files) = (Vec::new(), Vec::new());
@@ -147,6 +198,7 @@ async fn put(
             }
             let size = edit.item.as_ref().map_or(0, |item| bytes + item.bytes() as u64);
             let allowed = composed.clone().and_then(|()| account.check_growth(state, size));
+            let allowed = allowed.and_then(|()| check_lossless(state, edit, protocol));
             let planned = allowed.and_then(|()| plan(state, edit, now_ms));
             bytes = if planned.is_ok() { bytes.max(size) } else { bytes };
             let failure = planned.map(|planned| changes.extend(planned)).err();
@@ -156,7 +208,8 @@ async fn put(
     })?;
     uploads::release(account, files)?;
     let (state, both) = (account.state()?, edits.iter().zip(failures));
-    Ok(both.map(|((edit, ..), it)| it.unwrap_or_else(|| stored(&state, kind, &edit.key))).collect())
+    let current = |edit: &Edit| stored(&state, kind, &edit.key, protocol);
+    Ok(both.map(|((edit, ..), failure)| failure.unwrap_or_else(|| current(edit))).collect())
 }
 
 /// Resolves the mentions and the parent of a post that a device wrote.

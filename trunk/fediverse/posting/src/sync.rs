@@ -57,6 +57,7 @@ pub(crate) async fn run_with(
         scan.malformed.extend(refused.clone());
         let (tasks, account) = survey(scan, &client.listing.entries, link, request);
         if tasks.is_empty() || pass == PASSES_MAX {
+            let account = with_health(client, link, account).await?;
             *client.slot.finding.lock().await = finding(&account);
             return Ok(account);
         }
@@ -75,7 +76,22 @@ pub(crate) async fn run_with(
 pub(crate) async fn compare(client: &mut Client, link: &Link) -> Result<SocialAccount, ApiError> {
     let scan = Scan::all(&client.identity)?;
     client.refresh(link).await?;
-    Ok(survey(scan, &client.listing.entries, link, &SocialSyncRequest::default()).1)
+    let (_, account) = survey(scan, &client.listing.entries, link, &SocialSyncRequest::default());
+    with_health(client, link, account).await
+}
+
+async fn with_health(
+    client: &Client,
+    link: &Link,
+    account: SocialAccount,
+) -> Result<SocialAccount, ApiError> {
+    let Some(health) = client.health(link).await? else { return Ok(account) };
+    Ok(SocialAccount {
+        failing_servers: health.outages.into_iter().map(rhizome_social::failing_server).collect(),
+        unkept_messages: health.unkept as u64,
+        moved_to: health.moved_to,
+        ..account
+    })
 }
 
 /// What the pod knows without its host.
@@ -95,6 +111,7 @@ pub(crate) fn describe(scan: &Scan, link: &Link) -> SocialAccount {
         follows: count(Kind::Follow) as u64,
         only_here: scan.entries.values().filter(is_changed).count() as u64,
         refused: refused.collect(),
+        moved_to: link.moved_to.clone(),
         ..SocialAccount::default()
     }
 }
@@ -154,7 +171,11 @@ fn next_batch(tasks: &[Task]) -> &[Task] {
 
 fn finding(account: &SocialAccount) -> Option<Finding> {
     let detail = match (account.held_deletions, account.refused.first()) {
-        (0, None) => return None,
+        (0, None) if account.unkept_messages == 0 => return None,
+        (0, None) => {
+            let count = account.unkept_messages;
+            format!("{count} received messages exceed a limit, and exist only on the host")
+        }
         (0, Some(first)) => format!("cannot sync {}: {}", first.path, first.reason),
         (held, _) => format!("the deletion of {held} posts awaits your confirmation"),
     };

@@ -4,6 +4,7 @@ mod account;
 mod admin;
 mod blocklist;
 mod cache;
+mod conversations;
 mod delivery;
 mod directory;
 mod fetch;
@@ -12,6 +13,7 @@ mod life_cycle;
 mod log;
 mod lookup;
 mod neighbours;
+mod outages;
 mod outbound;
 mod quota;
 mod refresh;
@@ -22,9 +24,11 @@ mod slots;
 mod store;
 
 pub use account::{Account, refused};
+pub use conversations::keep_cached;
 pub use directory::{account_count, domain_of, is_blocked, origin};
 pub use keys::SigningKey;
 pub use neighbours::{Neighbour, PublicPost, neighbours};
+pub use outages::failing_server;
 pub use outbound::check_settings;
 pub use routes::{discovery_routes, router, serve_page_object, wants_activity};
 

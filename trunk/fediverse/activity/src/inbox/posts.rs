@@ -1,13 +1,14 @@
 //! Incoming posts, votes, likes and boosts.
 
 use super::{Rejection, finish, knows, notify, remember};
+use crate::conversations;
 use crate::delivery::{Task, Verb};
 use crate::limits::{REACTIONS_MAX, STRANGER_MENTIONS_MAX};
 use crate::network::{host, is_same_origin};
 use crate::parse::{Activity, Incoming, Reference};
 use crate::time::HOUR_MS;
-use crate::{Actor, Booster, Change, Counts, Item, Kind, Note, NotificationKind, Reaction};
-use crate::{Reactions, State, Status, TimelineItem, Viewer, Visibility, edit, may_see};
+use crate::{Actor, Booster, Change, Counts, Kind, Note, NotificationKind, Reaction};
+use crate::{Reactions, State, Status, TimelineItem, Viewer, Visibility, may_see};
 use std::collections::BTreeMap;
 
 /// The ancestors that are fetched beyond a post's parent.
@@ -109,10 +110,8 @@ fn create(state: &State, incoming: &Incoming, now_ms: u64) -> Result<Vec<Change>
     } else if crate::timeline::is_subscribed(state, note) {
         changes.extend(notify(state, NotificationKind::Status, author, Some(uri)));
     }
-    if is_mention && is_followed && state.entry(Kind::Received, uri).is_none() {
-        let item = Item::Received(Box::new(state.feed.note(uri).unwrap_or(note).clone()));
-        let fits = edit::check_capacity(state, Kind::Received).and(edit::check(uri, &item)).is_ok();
-        changes.extend(fits.then(|| Change::put(uri, item, now_ms)));
+    if is_mention && !state.has(Kind::Received, uri) {
+        changes.extend(conversations::keep(state, state.feed.note(uri).unwrap_or(note), now_ms));
     }
     Ok(changes)
 }
@@ -146,12 +145,8 @@ fn store(state: &State, note: &Note, now_ms: u64) -> Vec<Change> {
         is_edited = new.post != old.post || new.url != old.url;
     }
     let is_kept = is_edited && state.has(Kind::Received, &note.uri);
-    let kept = is_kept.then(|| Item::Received(new.clone()));
-    let kept = kept.filter(|item| edit::check(&note.uri, item).is_ok());
-    [Change::Note(new)]
-        .into_iter()
-        .chain(kept.map(|it| Change::put(&note.uri, it, now_ms)))
-        .collect()
+    let kept = is_kept.then(|| conversations::keep(state, &new, now_ms)).flatten();
+    [Change::Note(new)].into_iter().chain(kept).collect()
 }
 
 fn fetch_parent(state: &State, note: &Note, ancestors: u8) -> Option<Change> {

@@ -1,7 +1,7 @@
 //! Applies commits. Every node derives the same state and ids from the same log.
 
 use super::State;
-use crate::delivery::Target;
+use crate::delivery::{Target, Task, Verb};
 use crate::{Booster, Change, Commit, Entry, Item, Kind, Note, Post, Reaction, TimelineItem};
 use crate::{Visibility, actor_number};
 use std::collections::BTreeSet;
@@ -19,6 +19,7 @@ impl State {
         let kinds = self.entries.keys().filter(|kind| **kind != Kind::Post);
         let kept = kinds.flat_map(|kind| self.live(*kind)).map(|(key, _)| key.to_owned()).collect();
         self.feed.expire(now_ms, kept);
+        self.failures.expire(now_ms);
         let (own, notes) = (&self.own, &self.feed.notes);
         self.replies.retain(|_, ids| {
             ids.retain(|id| own.contains_key(id) || notes.contains_key(id));
@@ -31,7 +32,10 @@ impl State {
         let id = self.last_id;
         match change {
             Change::Put { kind, key, item, updated_ms } => self.put(kind, key, item, updated_ms),
-            Change::Actor(actor) => drop(self.feed.actors.insert(actor_number(&actor.id), *actor)),
+            Change::Actor(actor) => {
+                self.revive(&actor.id);
+                self.feed.actors.insert(actor_number(&actor.id), *actor);
+            }
             Change::ForgetActor(actor) => self.forget_actor(&actor),
             Change::Note(note) => self.store_note(*note),
             Change::ForgetNote(uri) => {
@@ -62,14 +66,14 @@ impl State {
             }
             Change::Undo { actor, activity } => self.undo(&Booster { actor, activity }),
             Change::Schedule { task, followers, targets } => {
-                let targets = self.recipients(followers, targets);
-                self.deliveries.schedule(id, task, targets);
+                self.schedule(task, followers, targets);
             }
-            Change::Progress(progress) => self.deliveries.advance(&progress),
+            Change::Progress(progress) => self.deliveries.advance(&progress, &mut self.failures),
             Change::Lease(lease) => self.deliveries.lease = lease,
             Change::PollClosed(post) => self.open_polls.retain(|open, _| *open != post),
             Change::MediaBytes(by) => self.media_bytes = self.media_bytes.saturating_add_signed(by),
             Change::Moved(target) => self.moved_to = Some(target),
+            Change::Returned => self.moved_to = None,
             Change::Closed => self.is_closed = true,
         }
     }
@@ -207,6 +211,23 @@ impl State {
         }
         self.feed.home.retain(|_, item| item.booster.as_ref() != Some(undone));
         self.deliveries.cancel_boost(undone);
+    }
+
+    fn schedule(&mut self, task: Task, followers: bool, targets: Vec<Target>) {
+        let is_new_follow = matches!(&task, Task::Respond { accepted: true, .. })
+            || matches!(&task, Task::Do(action) if action.verb == Verb::Follow);
+        targets.iter().filter(|_| is_new_follow).for_each(|target| self.revive(target.url()));
+        let mut targets = self.recipients(followers, targets);
+        targets.retain(|target| !self.failures.is_gone(target, self.last_id >> 16));
+        self.deliveries.schedule(self.last_id, task, targets);
+    }
+
+    /// Delivers to an actor again although its inbox has answered 410.
+    fn revive(&mut self, actor: &str) {
+        let inbox = self.follower(actor).map(|follower| Target::Inbox(follower.inbox.clone()));
+        for target in inbox.into_iter().chain([Target::Actor(actor.to_owned())]) {
+            self.failures.revive(&target);
+        }
     }
 
     fn recipients(&self, followers: bool, targets: Vec<Target>) -> BTreeSet<Target> {

@@ -1,7 +1,7 @@
 //! The operator's methods.
 
 use super::directory::{self, Listing, Stage};
-use super::{Account, blocklist, delivery, reports};
+use super::{Account, blocklist, delivery, outages, reports};
 use rhizome_api::domain::parse_name;
 use rhizome_api::social_admin::{
     DismissReportRequest, DomainBlock, DomainBlockRequest, HostedAccount, ModerationAnswer,
@@ -22,6 +22,7 @@ type Answer = Result<ModerationAnswer, ApiError>;
 pub(super) async fn status(caller: &Caller) -> Result<SocialOverview, ApiError> {
     let node = host(caller)?;
     let (all, marked) = (directory::latest(node)?, delivery::marked(node)?);
+    let failing = outages::all(node)?;
     let folder = |tenant| node.home().identity(&IdentityId(tenant)).folder_name();
     let account = |listing: &Listing| HostedAccount {
         handle: listing.address.handle(),
@@ -30,6 +31,7 @@ pub(super) async fn status(caller: &Caller) -> Result<SocialOverview, ApiError> 
         suspended: listing.suspended.clone(),
         pending: marked.contains(&listing.id)
             && !matches!(delivery::due_ms(node, listing), Ok(None)),
+        failing_servers: failing.get(&listing.id).cloned().unwrap_or_default(),
     };
     let listed =
         all.accounts.values().filter(|it| it.stage == Stage::Open || it.suspended.is_some());

@@ -2,7 +2,7 @@
 
 use super::directory::{self, Directory, Listing, Stage};
 use super::outbound::Client;
-use super::{Account, SigningKey, cache, delivery, fetch, quota, store};
+use super::{Account, SigningKey, cache, delivery, fetch, outages, quota, store};
 use rhizome_activity::{Address, edit};
 use rhizome_api::{ApiError, Problem};
 use rhizome_host::{domains, handles, records};
@@ -103,7 +103,14 @@ pub(super) async fn move_to(account: &Account, target: &str) -> Result<(), ApiEr
     let (client, own) = (Client::of(account)?, account.address.actor());
     let new = fetch::actor(&client, target).await.map_err(|failure| failure.explain(target))?;
     if new.id == own || !new.profile.also_known_as.contains(&own) {
-        return Err(unmet(&format!("cannot move: {target} does not list {own} as an alias")));
+        let (name, handle) = (&new.handle, account.address.handle());
+        let advice = format!("add {handle} to its aliases on its server first");
+        return Err(unmet(&format!(
+            "cannot move: {name} does not list {own} as an alias; {advice}"
+        )));
+    }
+    if let Some(next) = new.moved_to.as_ref().filter(|next| **next != new.id) {
+        return Err(unmet(&format!("cannot move: {} has itself moved to {next}", new.handle)));
     }
     account.append(&mut |state, _| Ok(edit::move_to(state, &new.id)))
 }
@@ -138,6 +145,7 @@ pub(super) fn purge(node: &Node, id: &str) -> Result<(), ApiError> {
 
 pub(super) fn delete_records(node: &Node, id: &str) -> Result<(), ApiError> {
     cache::forget(node, id);
+    outages::delete(node, id)?;
     records::list(node, &cache::prefix(id))?.iter().try_for_each(|key| records::delete(node, key))
 }
 

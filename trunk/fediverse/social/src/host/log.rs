@@ -46,6 +46,9 @@ struct Head {
     swept: (u64, u64),
     /// `None` if the account has no work; otherwise not later than its next work.
     due_ms: Option<u64>,
+    /// The digest of the record of failing servers, or 0 if there is none.
+    #[serde(default)]
+    outages: u64,
 }
 
 #[derive(Clone, Default, Deserialize, Serialize)]
@@ -158,12 +161,18 @@ impl Log {
         Err(ApiError::new(Problem::ABORTED, message).hint("try again"))
     }
 
+    /// The argument of the last [`Log::settle`].
+    pub(super) fn outages_digest(&self) -> u64 {
+        lock(&self.position).as_ref().map_or(0, |position| position.head.outages)
+    }
+
     /// Stores when the account next has work, so that ticks need not load it until then.
-    pub(super) fn settle(&self) -> Result<(), ApiError> {
+    pub(super) fn settle(&self, outages: u64) -> Result<(), ApiError> {
         let mut guard = lock(&self.position);
         let position = self.refresh(&mut guard)?;
-        let head = Head { due_ms: delivery::next_due_ms(&self.cached()), ..position.head.clone() };
-        if head.due_ms != position.head.due_ms {
+        let due_ms = delivery::next_due_ms(&self.cached());
+        if (due_ms, outages) != (position.head.due_ms, position.head.outages) {
+            let head = Head { due_ms, outages, ..position.head.clone() };
             self.replace(position, head)?;
         }
         Ok(())
@@ -201,12 +210,11 @@ impl Log {
     fn compact(&self, position: &mut Position, now_ms: u64) -> Result<(), ApiError> {
         let mut state = State::clone(&self.cached());
         state.expire(now_ms);
-        let (generation, Head { swept, due_ms, .. }) =
-            (position.head.generation + 1, &position.head);
+        let Head { generation, swept, due_ms, outages, .. } = position.head;
+        let (generation, snapshot_ms) = (generation + 1, now_ms);
         let snapshot = self.write_part(generation, &store::encode(&state), 0)?;
-        let (swept, due_ms) = (*swept, *due_ms);
         let head =
-            Head { generation, snapshot, snapshot_ms: now_ms, swept, due_ms, ..Head::default() };
+            Head { generation, snapshot, snapshot_ms, swept, due_ms, outages, ..Head::default() };
         if self.replace(position, head)? {
             *lock(&self.state) = Arc::new(state);
         }

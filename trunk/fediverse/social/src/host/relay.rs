@@ -1,7 +1,7 @@
 //! Checks a relayed activity at its object's origin.
 
+use super::conversations::within_quota;
 use super::outbound::{Client, Failure};
-use super::routes::within_quota;
 use super::{Account, fetch};
 use rhizome_activity::inbox::{Origin, Relay};
 

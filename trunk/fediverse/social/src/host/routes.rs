@@ -6,7 +6,6 @@ mod inbox;
 mod objects;
 
 pub(super) use admission::Admission;
-pub(super) use inbox::within_quota;
 pub use objects::serve_page_object;
 
 use super::Account;

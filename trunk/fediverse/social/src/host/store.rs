@@ -6,7 +6,8 @@ use rhizome_records::{Record, Records, Version};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-const VERSION: u64 = 1;
+/// Version 2 only adds fields and variants, so one type reads both.
+const VERSION: u64 = 2;
 
 #[derive(Serialize)]
 struct Versioned<'a, T> {
@@ -48,7 +49,7 @@ pub(super) fn encode(value: &impl Serialize) -> Vec<u8> {
 pub(super) fn decode<T: DeserializeOwned>(key: &str, bytes: &[u8]) -> Result<T, ApiError> {
     let corrupt = |error: serde_json::Error| damaged(key, &error.to_string());
     let Header { version } = serde_json::from_slice(bytes).map_err(corrupt)?;
-    if version != VERSION {
+    if !(1..=VERSION).contains(&version) {
         let message = format!("cannot use {key}: unsupported version {version}");
         return Err(ApiError::new(Problem::FORMAT, message).hint("update rhizome"));
     }

@@ -21,6 +21,9 @@ pub(super) const SECTION: Section = Section {
     submit: Some(|page| Box::pin(submit(page))),
 };
 
+/// The failing servers in an account's row.
+const FAILURES_SHOWN: usize = 5;
+
 #[derive(Template)]
 #[template(path = "social.html")]
 struct Social<'a> {
@@ -65,6 +68,19 @@ async fn show(page: &Page) -> Result<View, ApiError> {
     });
     let accounts = accounts.into_iter().map(|account| match account.suspended {
         Some(reason) => row(account.handle, vec![reason], ["Suspended", "bad", "Resume"]),
+        None if !account.failing_servers.is_empty() => {
+            let (all, mut details) = (account.failing_servers, vec![account.url]);
+            details.extend(all.iter().take(FAILURES_SHOWN).map(|it| {
+                let since = page.time(&it.since_ms);
+                format!(
+                    "{}: {}; {} waiting; first failed {since}",
+                    it.server, it.reason, it.waiting
+                )
+            }));
+            let rest = all.len().saturating_sub(FAILURES_SHOWN);
+            details.extend((rest > 0).then(|| format!("{rest} more servers")));
+            row(account.handle, details, ["Deliveries fail", "warn", "Suspend"])
+        }
         None => row(account.handle, vec![account.url], ["Active", "good", "Suspend"]),
     });
     let blocks =

@@ -1,60 +1,74 @@
-//! Performs one target's tasks in order, until one fails.
+//! Performs one target's due tasks in order, until one fails.
 
 use super::Workers;
 use crate::host::outbound::{Client, Failure};
 use crate::host::{Account, fetch, is_blocked};
-use rhizome_activity::delivery::{Cursor, Outcome, Progress, Target, Task};
+use rhizome_activity::delivery::{Outcome, Progress, Target, Task};
 use rhizome_activity::{inbox, render};
 use rhizome_home::clock;
 
 /// After this many, the progress is committed and other targets get the permit.
 const TASKS_MAX: usize = 32;
 
-pub(super) async fn run(account: Account, target: Target, cursor: Cursor) -> Progress {
+pub(super) async fn run(account: Account, target: Target, is_failing: bool) -> Progress {
     let workers = account.node.state::<Workers>();
-    let slots = if cursor.failures == 0 { &workers.first_attempts } else { &workers.retries };
+    let slots = if is_failing { &workers.retries } else { &workers.first_attempts };
     let _permits = slots.acquire(target.url()).await;
-    let (mut last, mut outcome) = (0, Outcome::Finished);
-    for &id in cursor.tasks.iter().take(TASKS_MAX) {
+    let (cursor, ready) = {
+        let deliveries = &account.loaded.log.cached().deliveries;
+        let cursor = deliveries.cursor(&target).cloned().unwrap_or_default();
+        (cursor, deliveries.ready(&target, clock::now_ms()))
+    };
+    let mut progress = Progress::new(target.clone());
+    for id in ready.into_iter().take(TASKS_MAX) {
         // Boxed, so that the thousands that wait for a permit stay small.
         let result = Box::pin(perform(&account, &target, id)).await;
         tracing::debug!(?target, task = id, ?result, "fediverse delivery");
-        last = id;
-        outcome = result.unwrap_or_else(|failure| match failure {
-            Failure::Permanent(_) => Outcome::Finished,
-            Failure::Transient(_) => Outcome::Failed(0),
+        let (outcome, reason) = result.unwrap_or_else(|failure| match failure {
+            Failure::Permanent(reason) => (Outcome::Refused, reason),
+            Failure::Transient(reason) => (Outcome::Failed(0), reason),
         });
-        if outcome != Outcome::Finished {
+        if !progress.record(&cursor, id, (outcome, &reason), clock::now_ms()) {
             break;
         }
     }
-    cursor.progress(target, last, outcome, clock::now_ms())
+    progress
 }
 
-async fn perform(account: &Account, target: &Target, id: u64) -> Result<Outcome, Failure> {
+/// The outcome, and the response's status as text.
+async fn perform(
+    account: &Account,
+    target: &Target,
+    id: u64,
+) -> Result<(Outcome, String), Failure> {
+    let unsent = |outcome| (outcome, String::new());
     let (log, client) = (&account.loaded.log, Client::of(account)?.with_permit());
     let task = log.cached().deliveries.task(id).cloned();
     let client = match &task {
-        _ if is_blocked(&account.node, target.url())? => return Ok(Outcome::Gone),
+        _ if is_blocked(&account.node, target.url())? => return Ok(unsent(Outcome::Blocked)),
         Some(Task::Flag { .. }) => client.anonymous(&account.address.origin)?,
         _ => client,
     };
     let inbox = match (target, task) {
-        (_, None) => return Ok(Outcome::Finished),
+        (_, None) => return Ok(unsent(Outcome::Skipped)),
         (Target::Object(url), Some(task)) => {
-            return load(account, &client, url, id, &task).await.map(|()| Outcome::Finished);
+            return load(account, &client, url, id, &task)
+                .await
+                .map(|()| unsent(Outcome::Finished));
         }
         (Target::Inbox(url), _) => url.clone(),
         (Target::Actor(actor), _) => fetch::known_actor(account, &client, actor).await?.inbox,
     };
     let key = account.signing_key()?;
     let activity = render::task(&log.cached(), id, target, key.public_pem(), clock::now_ms());
-    let Some(activity) = activity.map(render::document) else { return Ok(Outcome::Finished) };
+    let Some(activity) = activity.map(render::document) else {
+        return Ok(unsent(Outcome::Skipped));
+    };
     let (status, retry_after_ms) = client.post(&inbox, &activity).await?;
     if status >= 300 {
         tracing::info!(inbox, status, "an inbox refused an activity");
     }
-    Ok(Outcome::of_status(status, retry_after_ms))
+    Ok((Outcome::of_status(status, retry_after_ms), format!("HTTP {status}")))
 }
 
 async fn load(

@@ -2,7 +2,7 @@
 
 use super::{Workers, attempt};
 use crate::host::directory::Stage;
-use crate::host::{Account, life_cycle};
+use crate::host::{Account, life_cycle, outages};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use rhizome_activity::delivery::{self, Lease, Progress, Target};
@@ -57,7 +57,7 @@ pub(super) async fn run(
         } else if account.stage == Stage::Closing && log.cached().deliveries.pending() == 0 {
             return life_cycle::purge(node, &account.id);
         } else if log.cached().deliveries.lease.is_none() {
-            return block_in_place(|| log.settle());
+            return block_in_place(|| log.settle(outages::publish(&account)?));
         }
     }
 }
@@ -96,7 +96,7 @@ impl Attempts {
         }
         for (target, cursor) in state.deliveries.due(clock::now_ms()) {
             if self.busy.insert(target.clone()) {
-                let attempt = attempt::run(account.clone(), target.clone(), cursor.clone());
+                let attempt = attempt::run(account.clone(), target.clone(), cursor.failures > 0);
                 self.running.push(AbortOnDropHandle::new(account.node.tasks().spawn(attempt)));
             }
         }

@@ -62,19 +62,36 @@ fn two_sweeps_remove_deleted_text_from_every_record() {
     assert_eq!(cold.read().unwrap().post(2).unwrap().text, "kept");
 }
 
+fn load(log: &Log, fixture: &str) -> Arc<State> {
+    let records: BTreeMap<String, serde_json::Value> = serde_json::from_str(fixture).unwrap();
+    for (key, record) in records {
+        log.records.create(&format!("a/{key}"), record.to_string().as_bytes()).unwrap();
+    }
+    log.read().unwrap()
+}
+
+#[test]
+fn a_log_of_version_2_is_read_with_its_queues() {
+    let dir = tempfile::tempdir().unwrap();
+    let [log, ..] = nodes(&dir);
+    let state = load(&log, include_str!("../../../fixtures/social-log-v2.json"));
+    let mut outages = delivery::outages(&state, log.read_head().unwrap().head.snapshot_ms);
+    outages.sort_by(|one, other| one.server.cmp(&other.server));
+    let reasons = Vec::from_iter(outages.iter().map(|it| (it.reason.as_str(), it.waiting > 0)));
+    assert_eq!(reasons, [("HTTP 429", true), ("HTTP 500", true), ("HTTP 410", false)]);
+    assert_eq!((state.count(Kind::Received), state.moved_to.as_ref()), (1, None));
+}
+
 #[test]
 fn a_log_of_version_1_is_read_and_a_newer_one_is_refused() {
     let dir = tempfile::tempdir().unwrap();
-    let ([log, ..], fixture) = (nodes(&dir), include_str!("../../../fixtures/social-log-v1.json"));
-    for (key, record) in
-        serde_json::from_str::<BTreeMap<String, serde_json::Value>>(fixture).unwrap()
-    {
-        log.records.create(&format!("a/{key}"), record.to_string().as_bytes()).unwrap();
-    }
-    let state = log.read().unwrap();
+    let [log, cold, _] = nodes(&dir);
+    let state = load(&log, include_str!("../../../fixtures/social-log-v1.json"));
     assert_eq!(state.address.handle(), "ana@pods.test");
     assert!(state.count(Kind::Post) > 0 && !state.feed.notes.is_empty());
+    write(&log, &post(1, "in version 2"));
+    assert_eq!(cold.read().unwrap().count(Kind::Post), state.count(Kind::Post) + 1);
     let version = log.read_head().unwrap().version;
-    log.records.replace("a/head", &version, br#"{"version":2}"#).unwrap();
+    log.records.replace("a/head", &version, br#"{"version":3}"#).unwrap();
     assert_eq!(log.read().unwrap_err().id, Problem::FORMAT.id);
 }

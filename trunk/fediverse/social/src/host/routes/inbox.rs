@@ -2,7 +2,7 @@
 
 use super::{Refusal, admission, blocked, excess, not_found, open_account, refusal, unavailable};
 use crate::host::outbound::Client;
-use crate::host::{Account, is_blocked, relay, reports};
+use crate::host::{Account, conversations, is_blocked, relay, reports};
 use axum::body::{Body, Bytes, HttpBody, to_bytes};
 use axum::extract::{self, Path, Request};
 use axum::http::StatusCode;
@@ -10,7 +10,7 @@ use rhizome_activity::inbox::{self, Rejection, Relay};
 use rhizome_activity::limits::INBOX_BYTES_MAX;
 use rhizome_activity::parse::{self, Activity};
 use rhizome_activity::{Actor, Change, Item, State};
-use rhizome_api::{ApiError, Problem};
+use rhizome_api::ApiError;
 use rhizome_home::clock;
 use rhizome_node::Node;
 use serde_json::Value;
@@ -145,24 +145,18 @@ fn commit(
 }
 
 /// With a full quota, a mention stays in the feed only, and a new follower must try again later.
-pub(in crate::host) fn within_quota(
+fn within_quota(
     account: &Account,
     state: &State,
-    mut changes: Vec<Change>,
+    changes: Vec<Change>,
 ) -> Result<Vec<Change>, ApiError> {
-    let added = changes.iter().enumerate().find_map(|(index, change)| match change {
-        Change::Put { kind, key, item: Some(item), .. } if !state.has(*kind, key) => {
-            Some((index, item.bytes() as u64, matches!(item, Item::Received(_))))
-        }
-        _ => None,
-    });
-    if let Some((index, bytes, is_optional)) = added {
-        match account.check_growth(state, bytes) {
-            Err(error) if is_optional && error.id == Problem::QUOTA.id => {
-                changes.remove(index);
-            }
-            checked => checked?,
+    for change in &changes {
+        if let Change::Put { kind, key, item: Some(item), .. } = change
+            && !matches!(item, Item::Received(_))
+            && !state.has(*kind, key)
+        {
+            account.check_growth(state, item.bytes() as u64)?;
         }
     }
-    Ok(changes)
+    conversations::within_quota(account, state, changes)
 }
