@@ -53,8 +53,9 @@ mod tests {
 
     #[test]
     fn a_hashtag_is_a_whole_word_in_any_script() {
-        let words = "विज्ञान ทวิตล่ม தமிழ் cafe\u{301} col·legi می\u{200c}خواهم ශ්\u{200d}රී ア・イ a_1";
-        for word in words.split(' ') {
+        let words = "विज्ञान ทวิตล่ม தமிழ் cafe\u{301} a_1";
+        let joined = "col·legi می\u{200c}خواهم ශ්\u{200d}රී ア・イ";
+        for word in words.split(' ').chain(joined.split(' ')) {
             for text in [format!("#{word}"), format!("(＃{word}·), #1 #\u{fe0f}\u{20e3}a")] {
                 assert_eq!(html::tags(&text), [word], "{text}");
                 assert_eq!(html::from_text(&text, &[]), format!("<p>{text}</p>"));

@@ -280,16 +280,7 @@ pub fn task(
             "name": title,
             "inReplyTo": poll,
         })),
-        Task::Flag { posts, comment } => {
-            let objects = std::iter::once(recipient).chain(posts.iter().map(String::as_str));
-            json!({
-                "id": format!("{}/reports/{task}", address.origin),
-                "type": "Flag",
-                "actor": instance_id(&address.origin),
-                "object": objects.collect::<Value>(),
-                "content": comment,
-            })
-        }
+        Task::Flag { posts, comment } => flag(address, task, recipient, posts, comment),
         Task::FetchActor
         | Task::FetchPost(_)
         | Task::FetchBoosted(_)
@@ -297,6 +288,17 @@ pub fn task(
         | Task::CheckRelayed(_) => {
             return None;
         }
+    })
+}
+
+fn flag(address: &Address, task: u64, actor: &str, posts: &[String], comment: &str) -> Value {
+    let objects = std::iter::once(actor).chain(posts.iter().map(String::as_str));
+    json!({
+        "id": format!("{}/reports/{task}", address.origin),
+        "type": "Flag",
+        "actor": instance_id(&address.origin),
+        "object": objects.collect::<Value>(),
+        "content": comment,
     })
 }
 

@@ -37,9 +37,8 @@ pub fn reactions(state: &State, id: u64, verb: Verb, viewer: Viewer<'_>) -> Opti
         _ => ("shares", Kind::Boost, all.map(|it| it.boosts.len())),
     };
     let total = others.unwrap_or(0) + usize::from(state.has(kind, &status.uri));
-    Some(
-        json!({ "id": format!("{}/{name}", status.uri), "type": "Collection", "totalItems": total }),
-    )
+    let id = format!("{}/{name}", status.uri);
+    Some(json!({ "id": id, "type": "Collection", "totalItems": total }))
 }
 
 fn readable<'a>(state: &'a State, id: u64, viewer: Viewer<'_>) -> Option<Status<'a>> {
