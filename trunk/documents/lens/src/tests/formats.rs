@@ -28,7 +28,8 @@ fn the_published_schema_of_imports_keeps_its_cid() {
         .assert_eq(&registry::imported_revisions()[0].schema.cid().to_string());
     expect!["bafyreiclr7pxxisfss35xvtxks6nevoorx3krwznhwsmp6cc3sffnw45om"]
         .assert_eq(&registry::imported_revisions()[1].schema.cid().to_string());
-    expect![""].assert_eq(&registry::imported().schema.cid().to_string());
+    expect!["bafyreibju2tdcba3rgadkoiubwjimme43i2y7frw6iv7uopa22eiwqvmbq"]
+        .assert_eq(&registry::imported().schema.cid().to_string());
 }
 
 #[test]
