@@ -236,6 +236,14 @@ impl Deliveries {
         }
     }
 
+    pub(crate) fn cancel_moves(&mut self) {
+        self.tasks.retain(|_, (task, _)| !matches!(task, Task::Move(_)));
+        self.cursors.retain(|_, cursor| {
+            cursor.retain(|id| self.tasks.contains_key(id));
+            !cursor.tasks.is_empty()
+        });
+    }
+
     pub(crate) fn cancel_boost(&mut self, undone: &Booster) {
         for (task, _) in self.tasks.values_mut() {
             if matches!(&*task, Task::FetchBoosted(booster) if booster == undone) {

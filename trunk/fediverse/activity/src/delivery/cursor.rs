@@ -204,9 +204,13 @@ impl Cursor {
         }
         let has_ended = |id: &u64| *id <= through || ended.contains(id);
         let removed = self.tasks.iter().copied().filter(has_ended).collect();
-        self.tasks.retain(|id| !has_ended(id));
-        self.held.retain(|id, _| !has_ended(id));
+        self.retain(|id| !has_ended(id));
         removed
+    }
+
+    pub(super) fn retain(&mut self, is_kept: impl Fn(&u64) -> bool) {
+        self.tasks.retain(&is_kept);
+        self.held.retain(|id, _| is_kept(id));
     }
 
     fn hold(&mut self, setback: &Setback, requested_ms: u64) {

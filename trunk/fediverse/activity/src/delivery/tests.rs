@@ -201,7 +201,7 @@ fn a_queue_of_version_1_continues_after_its_failure() {
 }
 
 #[test]
-fn a_cancelled_move_is_not_sent() {
+fn a_replaced_or_cancelled_move_is_not_sent() {
     let mut account = Account::new();
     edit::move_to(&account.state, "https://c.test/ana")
         .into_iter()
@@ -212,7 +212,11 @@ fn a_cancelled_move_is_not_sent() {
     account.deliver(|_| (500, 0));
     assert_eq!(unsent_moves(&account.state, NOW), (1, 0));
     assert!(crate::render::task(&account.state, task, &target, "", NOW).is_some());
-    edit::cancel_move(&account.state).into_iter().for_each(|it| account.commit(it));
+    let changes = edit::move_to(&account.state, "https://d.test/ana");
+    changes.into_iter().for_each(|it| account.commit(it));
     assert_eq!(crate::render::task(&account.state, task, &target, "", NOW), None);
+    edit::cancel_move(&account.state).into_iter().for_each(|it| account.commit(it));
     assert_eq!(unsent_moves(&account.state, NOW), (0, 0));
+    assert_eq!(account.deliver(accept), [Task::UpdateActor]);
+    assert_eq!(account.state.deliveries, Deliveries::default());
 }

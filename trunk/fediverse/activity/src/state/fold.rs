@@ -73,7 +73,10 @@ impl State {
             Change::PollClosed(post) => self.open_polls.retain(|open, _| *open != post),
             Change::MediaBytes(by) => self.media_bytes = self.media_bytes.saturating_add_signed(by),
             Change::Moved(target) => self.moved_to = Some(target),
-            Change::Returned => self.moved_to = None,
+            Change::Returned => {
+                self.moved_to = None;
+                self.deliveries.cancel_moves();
+            }
             Change::Closed => self.is_closed = true,
         }
     }
