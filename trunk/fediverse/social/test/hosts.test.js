@@ -96,7 +96,7 @@ test('one host with two domains', { skip }, async (t) => {
     const head = 'GET /users/ana/outbox HTTP/1.1\r\nHost: social.pods.test\r\n';
     const socket = connect(host.port, '127.0.0.1');
     socket.write(`${`${head}\r\n`.repeat(1000)}${head}Connection: close\r\n\r\n`);
-    assert.match(await text(socket), /^HTTP\/1.1 401.*HTTP\/1.1 429/s);
+    assert.match(await text(socket), /^HTTP\/1.1 200.*HTTP\/1.1 429/s);
     assert.equal(await down.post(ana, 'Hello'), 202);
   });
 
