@@ -1,3 +1,5 @@
+//! Floods of messages against the bound for strangers.
+
 use super::*;
 use crate::{Commit, Follow, Mark, Mention, Post};
 
