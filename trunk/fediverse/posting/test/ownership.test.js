@@ -27,7 +27,7 @@ async function received(pod) {
 async function replaceHost(t, host, pod) {
   const words = ['--words-file', join(await folderWith('kit', { words: (await pod.run('recovery', 'kit')).words }), 'words')];
   const { devices } = await pod.run('status');
-  await host.stop('SIGKILL');
+  await host.stop();
   await rm(host.dir, { recursive: true });
   const next = await startHost(t);
   await pod.run('peer', 'add', (await next.run('admin', 'invite', 'create', '--for', 'ana')).url, '--yes');
