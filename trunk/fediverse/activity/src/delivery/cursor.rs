@@ -196,6 +196,10 @@ impl Cursor {
                     self.hold(setback, wait_ms.min(DAY_MS));
                     let expired = setback.at_ms.saturating_sub(TASK_AGE_MS_MAX) << 16;
                     ended.extend(self.held.range(..=expired).map(|(id, _)| *id));
+                    // A paused inbox may never get to its other tasks, so they expire unattempted.
+                    if matches!(setback.outcome, Outcome::Busy(_)) {
+                        through = expired;
+                    }
                 }
                 Outcome::Refused | Outcome::Finished | Outcome::Skipped => {
                     ended.insert(setback.task);

@@ -124,6 +124,17 @@ fn retry_after_pauses_the_inbox_and_new_tasks_go_first_afterwards() {
 }
 
 #[test]
+fn the_queue_of_an_inbox_that_is_always_busy_holds_only_a_week() {
+    let mut account = Account::new();
+    for day in 0..12 {
+        account.publish((0..3).map(|post| Task::Create(3 * day + post)));
+        assert_eq!(account.deliver(|_| (503, DAY_MS)).len(), 1);
+        account.now_ms += DAY_MS + MINUTE_MS;
+    }
+    assert_eq!(account.outages(), outage(503, 3 * 7));
+}
+
+#[test]
 fn a_dead_server_gets_few_attempts_for_each_post_and_stays_listed() {
     let (mut account, mut attempts) = (Account::new(), 0);
     account.publish((0..20).map(Task::Create));
