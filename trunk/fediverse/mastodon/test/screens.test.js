@@ -76,6 +76,7 @@ async function lists({ ana, ben, far, posts }) {
       assert.deepEqual(await api(`timelines/tag/${path}`), [], path);
     }
   }
+  await assert.rejects(anonymous(`timelines/tag/bees?${'none[]=x&'.repeat(32)}`), /422.*at most 32 hashtags/);
   assert.deepEqual(shownIn(await (await fetch(`${ana.origin}/tags/bees`)).text()), ['public']);
   for (const path of ['conversations', '/api/v2/search?q=only', `statuses/${posts[0].id}`]) await assert.rejects(anonymous(path), /401/);
   for (const query of ['ONLY', '#bees only']) {

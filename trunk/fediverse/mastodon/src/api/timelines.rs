@@ -12,6 +12,9 @@ use rhizome_social::host::{self, Account};
 use serde_json::{Value, json};
 use std::sync::Arc;
 
+/// Each hashtag of a request is compared with every indexed post, and the request needs no token.
+const TAGS_MAX: usize = 32;
+
 struct Selection {
     only_media: bool,
     /// Folded hashtags. `any` is empty unless this is a hashtag's timeline.
@@ -21,12 +24,15 @@ struct Selection {
 }
 
 impl Selection {
-    fn new(params: &Params, tag: Option<&str>) -> Self {
+    fn new(params: &Params, tag: Option<&str>) -> Result<Self, Failure> {
         let folded = |name| Vec::from_iter(params.list(name).into_iter().map(hashtag::fold));
         let mut any = folded("any");
         any.extend(tag.map(|it| hashtag::fold(&decode(it))));
-        let only_media = params.is_set("only_media");
-        Self { only_media, any, all: folded("all"), none: folded("none") }
+        let (all, none) = (folded("all"), folded("none"));
+        if any.len() + all.len() + none.len() > TAGS_MAX {
+            return Err(Failure::invalid("A timeline can combine at most 32 hashtags"));
+        }
+        Ok(Self { only_media: params.is_set("only_media"), any, all, none })
     }
 
     /// As in Mastodon, replies to other accounts appear only in the timelines of their hashtags.
@@ -55,7 +61,7 @@ pub(super) async fn public(
     tag: Option<&str>,
 ) -> Reply {
     let (local, params) = (Local::of(node, domain).await?, Params::from_query(parts));
-    let (origin, selection) = (host::origin(node, domain), Selection::new(&params, tag));
+    let (origin, selection) = (host::origin(node, domain), Selection::new(&params, tag)?);
     let state = match viewer {
         Some(account) => account.state()?,
         None => Arc::new(State::new(Address { origin, domain: domain.into(), ..<_>::default() })),
