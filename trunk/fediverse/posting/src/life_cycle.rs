@@ -186,6 +186,7 @@ async fn create(
 /// Saves everything from a host that is about to go. Apps are signed out first, so that they add
 /// nothing afterwards.
 async fn drain(client: &mut Client, link: &Link) -> Result<(), ApiError> {
+    check_messages(client, link).await?;
     client.call(&link.host, Request::Logout).await?;
     let account = sync::run(client, link, None).await?;
     if account.only_on_host + account.held_deletions == 0 {
@@ -193,6 +194,21 @@ async fn drain(client: &mut Client, link: &Link) -> Result<(), ApiError> {
     }
     let message = "the host has posts or changes that the pod lacks";
     Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome social sync"))
+}
+
+/// Fails while the host has received messages that a limit keeps out of the pod. Apps must still be
+/// signed in then, so that the owner can read them.
+async fn check_messages(client: &mut Client, link: &Link) -> Result<(), ApiError> {
+    if client.health(link).await?.is_none_or(|health| health.unkept == 0) {
+        return Ok(());
+    }
+    let count = sync::run(client, link, None).await?.unkept_messages;
+    if count == 0 {
+        return Ok(());
+    }
+    let message = format!("{count} received messages exceed a limit, and exist only on the host");
+    let hint = "to keep them, free some quota or follow their authors; to drop them, block these";
+    Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
 }
 
 /// Uploads the account, and has the previous host tell the followers.

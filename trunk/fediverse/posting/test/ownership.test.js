@@ -79,6 +79,8 @@ test('an account leaves its host', { skip }, async (t) => {
     assert.deepEqual([account.moved_to, waiting], [elsewhere.actor, 0]);
     const moves = fan.received.filter((it) => it.type === 'Move');
     assert.deepEqual(moves.map((it) => [it.object, it.target]), [[ana.actor, elsewhere.actor]]);
+    const page = await (await fetch(account.url)).text();
+    assert.deepEqual([page.includes('has moved to'), page.includes('To follow')], [true, false]);
     await stranger.post(ana, 'Late', directTo(ana));
     await sync(ana);
   });
@@ -123,8 +125,10 @@ test('a host that is restored from a backup', { skip }, async (t) => {
     const { unkept_messages: unkept } = await sync(ana);
     assert.ok(unkept > 0 && unkept < 19, `${unkept} are left out`);
     assert.match(JSON.stringify((await ana.run('status')).warnings), /exist only on the host/);
+    await refused(ana.run('social', 'disable', '--confirm', ana.handle), /exist only on the host/);
     await ana.api('statuses', { status: '🐝'.repeat(5_000) });
     await ana.run('social', 'block', stranger.handle);
     assert.equal((await sync(ana)).unkept_messages, undefined);
+    assert.equal((await ana.run('social', 'disable', '--confirm', ana.handle)).enabled, false);
   });
 });

@@ -50,7 +50,7 @@ pub(super) fn within_quota(
 ///
 /// Fails if the host's records cannot be read or written.
 pub fn keep_cached(account: &Account) -> Result<(), ApiError> {
-    if account.suspended.is_some() || unkept(&account.loaded.log.cached()).next().is_none() {
+    if account.suspended.is_some() || unkept(&*account.state()?).next().is_none() {
         return Ok(());
     }
     account.append(&mut |state, now_ms| {
