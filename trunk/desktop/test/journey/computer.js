@@ -12,6 +12,8 @@ import { Desktop, missing } from '../desktop.js';
 
 export const skip = missing('chromium', 'dex', 'dpkg-shlibdeps', 'openbox', 'xdotool', 'xfce4-panel');
 
+const RETURNS_PER_TYPING = 40;
+
 const WATCHER = 'org.kde.StatusNotifierWatcher';
 
 const PANEL = `<channel name="xfce4-panel" version="1.0">
@@ -99,11 +101,18 @@ export class Computer {
   async pick(dir) {
     const xdotool = (...args) => this.desktop.run('xdotool', ...args);
     const find = () => xdotool('search', '--onlyvisible', '--name', 'Choose a folder for Rhizome').catch(() => '');
-    await xdotool('windowactivate', '--sync', await until('the folder dialog opens', find));
-    await xdotool('key', 'alt+Home', 'ctrl+l');
-    await xdotool('type', `${dir}/`);
-    // GTK ignores Return until it has looked the path up.
-    await until('the folder dialog closes', async () => !(await find()) || void (await xdotool('key', 'Return')));
+    const dialog = await until('the folder dialog opens', find);
+    const type = async () => {
+      await xdotool('windowactivate', '--sync', dialog);
+      await xdotool('key', 'alt+Home', 'ctrl+l', 'ctrl+a');
+      await xdotool('type', `${dir}/`);
+    };
+    // GTK ignores Return until it has looked the path up, and its completion can garble fast typing.
+    let presses = 0;
+    await until('the folder dialog closes', async () => {
+      if (!(await find())) return true;
+      await (presses++ % RETURNS_PER_TYPING ? xdotool('key', 'Return') : type());
+    });
   }
 
   async shutDown() {
