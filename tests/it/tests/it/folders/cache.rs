@@ -1,11 +1,13 @@
 //! Pods that leave file contents to their host: the cache, fetching on demand, and losing the host.
 
 use super::expiry::stored;
+use super::growth::becomes;
 use super::harness::{Device, Dir, FOLDER, converge, pair, single};
 use crate::spaces::{eventually, refused, run};
 use crate::support::{Node, PATIENCE, World, add_peer, folder, link, until};
 use rhizome_api::DeviceKind;
 use serde_json::{Value as Json, json};
+use std::fs;
 
 /// Incompressible bytes.
 pub fn noise(seed: u64, bytes: usize) -> Vec<u8> {
@@ -212,9 +214,11 @@ async fn a_corrupt_pack_on_the_host_is_repaired_from_the_synced_directory() {
     laptop.add(&[]);
     evicts_all(&laptop).await;
     folder::corrupt_largest_block(&cloud);
+    let packs = || Vec::from_iter(folder::store_files(&cloud, "pack").iter().flat_map(fs::read));
+    let corrupt = packs();
     assert!(cloud.repair().await.damage.iter().any(|it| !it.repaired));
-    // The laptop keeps the block until the host has fetched it.
-    laptop.eventually(&["cache"], |it| it["cached_bytes"] != 0).await;
+    // The laptop keeps the block only until the host has fetched it, so a poll can miss that.
+    becomes("the host gets the block again", || packs() != corrupt).await;
     evicts_all(&laptop).await;
     laptop.folder(&["pause", FOLDER]);
     laptop.files.remove("large");

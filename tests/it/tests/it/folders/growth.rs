@@ -24,7 +24,7 @@ fn scrub_is_due(node: &Node, days: u64) {
     fs::write(cursor_path(node), cursor.to_string()).unwrap();
 }
 
-async fn becomes(what: &str, holds: impl Fn() -> bool) {
+pub async fn becomes(what: &str, holds: impl Fn() -> bool) {
     until(what, PATIENCE, async || holds().then_some(()).ok_or(String::new())).await;
 }
 
