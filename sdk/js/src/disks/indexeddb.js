@@ -37,7 +37,7 @@ const PARTS_MAX = 64;
 const JOINED_AFTER_MS = 1_000;
 
 /** After a deletion or prune, refused writes wait this often and this long for the browser to free the space. */
-const COMPACTIONS_MAX = 8;
+const COMPACTIONS_MAX = 16;
 const COMPACTION_MS = 500;
 
 /** Behind the name of a pod: a line break, so that no app's pod is called the same. */
