@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Tab, skip } from './browser.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
-import { editorText } from './notes.js';
+import { editNote, editorText } from './notes.js';
 import { approve, launchFor, newPhone, restart } from './phone.js';
 import { Pod, ROOT, until } from './pod.js';
 
@@ -177,7 +177,7 @@ async function editOffline(phone) {
 
 async function editPlan(tab, title, change) {
   await tab.go('Notes');
-  await tab.click(/^Garden plan/, 'Edit');
+  await editNote(tab, /^Garden plan/);
   await tab.fill({ Title: title, Text: change(await editorText(tab)) });
   await tab.click('Done');
   await tab.root.getByRole('heading', { name: title, level: 2 }).waitFor();

@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { PHONE, Tab, launch, skip } from './browser.js';
-import { editorText, picture, typeAtEnd } from './notes.js';
+import { closeEditor, editNote, editorText, picture, typeAtEnd } from './notes.js';
 import { Pod, folderWith, until } from './pod.js';
 import { runSteps } from './steps.js';
 
@@ -52,14 +52,17 @@ async function inPlace({ tab, fileIs }) {
 
 async function undo({ tab, fileIs }) {
   await typeAtEnd(tab, ' bring cash');
-  await tab.click('Done');
+  await closeEditor(tab);
   await tab.field('tent').check();
   const ticked = TRIP.replace('[ ]', '[x]');
   await fileIs('Trip.md', `${ticked} bring cash`);
-  await tab.click(/^Journal/, /^Trip/, 'Edit');
+  await tab.click(/^Journal/);
+  await tab.root.getByRole('heading', { name: 'Day 63' }).waitFor();
+  await editNote(tab, /^Trip/);
   await tab.field('Text').press('Control+z');
   await fileIs('Trip.md', ticked);
-  await tab.click('Done', 'Edit', 'Redo', 'Done');
+  await tab.click('Done', 'Edit', 'Redo');
+  await closeEditor(tab);
   await fileIs('Trip.md', `${ticked} bring cash`);
 }
 
@@ -84,7 +87,7 @@ async function position({ tab, fileIs }) {
   const text = await editorText(tab);
   assert.ok(Math.abs(text.search(/!(?!\[)/) - text.indexOf('Day 63')) < 30, 'the cursor is on screen');
   await page.keyboard.press('Backspace');
-  await tab.click('Done');
+  await closeEditor(tab);
   await isAtTop(tab, read);
   await fileIs('Journal.md', VAULT['Journal.md']);
 }

@@ -5,7 +5,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Tab, launch, skip } from './browser.js';
-import { editorText, typeAtEnd } from './notes.js';
+import { editNote, editorText, typeAtEnd } from './notes.js';
 import { Pod, folderWith, until } from './pod.js';
 import { runSteps } from './steps.js';
 
@@ -41,7 +41,8 @@ async function tick({ tab, fileHas }) {
   await tab.confirm('Stalls', 'Create Stalls?', 'Create note');
   await tab.click('Done');
   await tab.field('Links to this note').getByText('Shopping').click();
-  await tab.click('#errands', /^Shopping/, 'Edit');
+  await tab.click('#errands');
+  await editNote(tab, /^Shopping/);
   const form = await tab.openDialog('Add property');
   await form.fill({ Name: 'budget', Value: '20' });
   await form.click('Save');
@@ -49,7 +50,8 @@ async function tick({ tab, fileHas }) {
 }
 
 async function rename({ tab, vault, read, fileHas }) {
-  await tab.click('Folders', /^kitchen/, /^Soup/, 'Edit');
+  await tab.click('Folders', /^kitchen/);
+  await editNote(tab, /^Soup/);
   await tab.fill({ Title: 'Stew' });
   await tab.field('Title').press('Enter');
   await fileHas('kitchen/Stew.md', '# Stew\n');

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Tab, skip } from './browser.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
-import { editorText, typeAtEnd } from './notes.js';
+import { editNote, editorText, typeAtEnd } from './notes.js';
 import { launchFor, linkByQrCode, newPhone } from './phone.js';
 import { Pod, folderWith, until } from './pod.js';
 import { LONG, runSteps } from './steps.js';
@@ -47,7 +47,7 @@ async function openForm(tab) {
 
 async function openEditor(tab, title) {
   await tab.go('Notes');
-  await tab.click(title, 'Edit');
+  await editNote(tab, title);
   await tab.field('Text').waitFor();
 }
 
