@@ -18,6 +18,13 @@ use clap::{
 };
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::sync::LazyLock;
+
+/// The release, and the commit if `build.rs` found one.
+static VERSION: LazyLock<String> = LazyLock::new(|| match option_env!("RHIZOME_COMMIT") {
+    Some(commit) => format!("{} ({commit})", rhizome_api::pod::RELEASE),
+    None => rhizome_api::pod::RELEASE.to_owned(),
+});
 
 /// What every help page looks like: what it is, how it is used, then everything else.
 const HELP_TEMPLATE: &str = "\
@@ -30,7 +37,7 @@ const HELP_TEMPLATE: &str = "\
 #[derive(Debug, Parser)]
 #[command(
     name = "rhizome",
-    version,
+    version = VERSION.as_str(),
     about = "A local-first, end-to-end encrypted data store for your devices.",
     before_help = "Examples:
   rhizome open

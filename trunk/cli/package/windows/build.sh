@@ -6,14 +6,14 @@ readonly USAGE="Usage: $0 [--out FOLDER] [--binaries FOLDER] [--version TEXT] [-
 
   --out FOLDER       where to write the installer [default: target/dist]
   --binaries FOLDER  package these programs instead of making a release build with MinGW
-  --version TEXT     the version that Windows shows [default: the workspace's]
+  --version TEXT     the version that Windows shows [default: the release's]
   --quick            do not compress, for tests"
 readonly TRIPLE=x86_64-pc-windows-gnu
 
 root=$(realpath "$(dirname "$0")/../../../..")
 target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
 out=$target/dist binaries='' compress=auto
-version=$(sed -n 's/^version = "\(.*\)"$/\1/p' "$root/Cargo.toml")
+version=$(sed -n 's/^pub const RELEASE: &str = "\(.*\)";$/\1/p' "$root/trunk/documents/api/src/pod.rs")
 while (($#)); do
   case $1 in
     --out) out=$(realpath -m "${2:?--out needs a folder}"); shift ;;
