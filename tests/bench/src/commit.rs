@@ -23,6 +23,8 @@ const WARM_UP: u64 = 300;
 /// Concurrent writers, and total writes in a full run.
 const CASES: [(u64, u64); 3] = [(1, 3_000), (64, 60_000), (256, 100_000)];
 
+const ELECTIONS_MAX: usize = 30;
+
 /// Desktop, laptop and cloud peer, in one process.
 pub struct Trio {
     desktop: Node,
@@ -51,6 +53,18 @@ impl Trio {
         let trio = Self { desktop, laptop, cloud, _dirs: dirs };
         trio.vote().await?;
         Ok(trio)
+    }
+
+    /// Repeats the set-up until the desktop wins the election: openraft cannot transfer leadership.
+    async fn led_by_desktop(run: &Run) -> Outcome<Self> {
+        for _ in 0..ELECTIONS_MAX {
+            let trio = Self::start(run).await?;
+            if trio.leads().await? == "desktop" {
+                return Ok(trio);
+            }
+            trio.stop().await;
+        }
+        Err("the desktop won no election".into())
     }
 
     async fn vote(&self) -> Outcome<()> {
@@ -157,7 +171,7 @@ async fn stages(trio: &Trio, log: LogId, from: u64, writes: u64) -> Outcome<()> 
 
 /// Throughput and latency with 1, 64 and 256 writers on the desktop.
 pub async fn run(run: &Run) -> Outcome<()> {
-    let trio = Trio::start(run).await?;
+    let trio = Trio::led_by_desktop(run).await?;
     let columns = [
         "writers",
         "writes",
