@@ -50,7 +50,7 @@ struct Arguments {
     link_request: Option<String>,
 }
 
-#[derive(Clone, Copy, ValueEnum)]
+#[derive(Clone, Copy, PartialEq, ValueEnum)]
 enum Login {
     On,
     Off,
@@ -82,7 +82,13 @@ fn run(arguments: Arguments) -> io::Result<ExitCode> {
             Login::Off => login::set(&instance, false)?,
             Login::Status => {}
         }
-        println!("{}", login::state(&instance)?);
+        match login::state(&instance) {
+            // Removing the entry needs no desktop.
+            Err(error) if action == Login::Off && error.kind() == io::ErrorKind::Unsupported => {
+                println!("off");
+            }
+            state => println!("{}", state?),
+        }
         return Ok(ExitCode::SUCCESS);
     }
     if let Some(name) = arguments.link_request {

@@ -25,6 +25,7 @@ test('without a display, bus or portal, the shell still starts the pod, which ou
   await untilOk('the pod runs', () => desktop.rhizome('identity', 'list', '--no-start'));
   await assert.rejects(desktop.run('rhizome-desktop', '--pick-folder'), { code: 3, stderr: /cannot show a folder dialog/ });
   await assert.rejects(desktop.run('rhizome-desktop', '--login', 'status'), { code: 3, stderr: /no desktop/ });
+  assert.equal(await desktop.run('rhizome-desktop', '--login', 'off'), 'off');
   await desktop.run('rhizome-desktop', '--background');
   assert.equal(shell.exitCode, null);
   shell.kill('SIGKILL');
