@@ -60,6 +60,11 @@ pub(crate) async fn post(
 ) -> Result<SocialSaved, ApiError> {
     let (identity, created_ms) = (&caller.person()?, clock::now_ms());
     let link = Link::enabled(identity)?;
+    if let Some(target) = &link.moved_to {
+        let moved =
+            ApiError::new(Problem::PRECONDITION, format!("the account has moved to {target}"));
+        return Err(moved.hint("post there, or run: rhizome social move --undo"));
+    }
     let usage = |message: &str| ApiError::new(Problem::USAGE, message);
     let visibility = serde_json::from_value(request.visibility.into())
         .map_err(|_| usage("visibility must be public, unlisted, followers or direct"))?;

@@ -70,6 +70,7 @@ test('an account leaves its host', { skip }, async (t) => {
     fan.respond = (activity) => (activity.type === 'Move' ? 503 : 202);
     await refused(move(elsewhere.handle), /"server":"fan\.mock\.test".*"waiting":1/);
     await assert.rejects(ana.api('statuses', { status: 'Here' }), /has moved/);
+    await refused(ana.run('social', 'post', 'Here'), /has moved to/);
     await move('--undo');
     assert.ok(!(await actorOf(ana)).movedTo);
     await ana.api('statuses', { status: 'Here' });
