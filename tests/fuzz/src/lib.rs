@@ -19,6 +19,7 @@ pub mod ipfs;
 pub mod link;
 pub mod mcp;
 mod membership;
+pub mod office;
 pub mod pack;
 pub mod raft;
 pub mod search;

@@ -25,6 +25,7 @@ const TARGETS: &[(&str, Run)] = &[
     ("mcp", crate::mcp::run),
     ("social", crate::social::run),
     ("search", crate::search::run),
+    ("office", crate::office::run),
 ];
 
 /// Target, stored format, doors it passes.
@@ -103,6 +104,7 @@ const STORED: &[(&str, &str, u32)] = &[
     ("social", "tests/fuzz/corpus/social/host-meta", 1),
     ("social", "tests/fuzz/corpus/social/host-meta-json", 1),
     ("search", "tests/fuzz/corpus/search/syntax", 2),
+    ("office", "tests/fuzz/corpus/office/parts", 4),
     ("link", "root/identity/fixtures/link-02-hello.v2.cbor", 6),
     ("link", "root/identity/fixtures/link-06-confirm.v2.cbor", 6),
     ("link", "root/identity/fixtures/link-09-admitter.v2.cbor", 1),

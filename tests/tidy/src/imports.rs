@@ -46,6 +46,7 @@ pub const TABLE: &[Row] = &[
     pure("trunk/documents/lines", &["root/block", "trunk/documents/schema"]),
     pure("trunk/documents/files", &["trunk/documents/schema"]),
     pure("trunk/folders/folder", &["root/block", "trunk/documents/files"]),
+    pure("trunk/folders/extract", &[]),
     pure("trunk/sites/worker", &[]),
     pure(
         "trunk/documents/doc",
