@@ -528,8 +528,25 @@ pub const TABLE: &[Row] = &[
         ],
     ),
     io(
+        "trunk/folders/searching",
+        &[
+            "root/block",
+            "root/log",
+            "trunk/documents/schema",
+            "trunk/documents/doc",
+            "trunk/documents/files",
+            "trunk/documents/api",
+            "trunk/documents/request",
+            "trunk/documents/handlers",
+            "trunk/daemon/node",
+            "trunk/daemon/sharing",
+            "trunk/daemon/service",
+        ],
+    ),
+    io(
         "trunk/runtime",
         &[
+            "trunk/folders/searching",
             "trunk/hosting/fleet",
             "root/seal",
             "root/identity",

@@ -27,6 +27,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("import", &["trunk/documents/import"]),
     ("ipfs", &["root/ipfs"]),
     ("search", &[]),
+    ("office", &[]),
     ("dav", &[]),
     ("mcp", &[]),
     ("social", &["trunk/fediverse/posting"]),

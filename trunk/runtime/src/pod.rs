@@ -39,6 +39,8 @@ pub(crate) fn register(features: &mut Features, options: &PodOptions) {
     #[cfg(feature = "social")]
     rhizome_posting::register(features, rhizome_importing::open_source);
     rhizome_importing::register(features);
+    #[cfg(feature = "folders")]
+    rhizome_searching::register(features);
     rhizome_service::register(features, options);
     #[cfg(feature = "console")]
     rhizome_export::register(features, options, rhizome_directory::sync_paths);

@@ -3,21 +3,42 @@
 use crate::format::clean_line;
 use crate::look::{Look, Tone};
 use crate::table::Table;
+use rhizome_api::file_search::{FileHit, FileSearchAnswer};
 use rhizome_api::search::{Hit, MatchRange, SearchAnswer};
 use rhizome_api::word;
 use rhizome_pod::DEFAULT_APP;
 
+pub(crate) const FILES_APP: &str = "org.rhizome.files";
+
 /// Each result's title, location and excerpt; with `--plain`, one row each.
-pub(crate) fn results(answer: &SearchAnswer, look: &Look) -> String {
+pub(crate) fn results(answer: &SearchAnswer, contents: &FileSearchAnswer, look: &Look) -> String {
     if !look.plain {
-        return answer.documents.iter().map(|hit| result(hit, look)).collect();
+        let files = contents.hits.iter().map(|hit| file_result(hit, look));
+        return answer.documents.iter().map(|hit| result(hit, look)).chain(files).collect();
     }
     let mut table = Table::new(&["path", "title", "text", "app", "space"]);
     for Hit { path, title, excerpt, app, space, .. } in &answer.documents {
         let [title, space] = [title, space].map(|it| it.as_deref().unwrap_or_default());
         table.row(&[path.as_str(), title, excerpt, app, space]);
     }
+    for hit in &contents.hits {
+        let document = format!("folders/{}/versions/{}", hit.folder, hit.version);
+        let space = hit.space.as_deref().unwrap_or_default();
+        table.row(&[&document, &file_title(hit), &hit.excerpt, FILES_APP, space]);
+    }
     table.text(look)
+}
+
+fn file_title(FileHit { path, page, .. }: &FileHit) -> String {
+    page.map_or_else(|| path.clone(), |page| format!("{path}, page {page}"))
+}
+
+fn file_result(hit: &FileHit, look: &Look) -> String {
+    let mut location = format!("in folder {}", word(&hit.folder_name));
+    location.extend(hit.space.iter().map(|space| format!(" --space {space}")));
+    let (title, location) = (file_title(hit), look.paint(Tone::Faint, clean_line(&location)));
+    let excerpt = highlight(&hit.excerpt, &hit.matches, look);
+    format!("{}  {location}\n  {excerpt}\n", clean_line(&title))
 }
 
 fn result(hit: &Hit, look: &Look) -> String {

@@ -46,6 +46,7 @@ const PATHS_MAX: usize = 100;
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Outcome {
+    #[serde(alias = "hits")]
     documents: Vec<Named>,
     paths: Vec<String>,
     event: Option<String>,

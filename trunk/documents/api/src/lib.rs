@@ -27,6 +27,7 @@ mod envelope;
 mod error;
 pub mod events;
 pub mod file;
+pub mod file_search;
 pub mod files;
 pub mod folder;
 #[doc(hidden)]

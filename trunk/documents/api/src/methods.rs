@@ -30,6 +30,7 @@ use crate::{
     list, log, peer, pin, pod, quarantine, recovery, snapshot, status, text,
 };
 use crate::{binding, contact, net, presence, proposal, rules, space};
+use crate::file_search;
 use crate::{changes, files, folder, gateway, mirror, operations, search, site, social};
 
 with_folder_rows! {
@@ -761,6 +762,9 @@ with_folder_rows! {
         { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
     /// Reads a range of a file version's contents.
     FilesRead = "files.read": files::ReadRequest => files::ReadAnswer
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Searches the text of PDF, office and text files.
+    FilesSearch = "files.search": file_search::FileSearchRequest => file_search::FileSearchAnswer
         { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
     /// Stores one part of a large file, for `files.put`.
     FilesUpload = "files.upload": files::UploadRequest => files::UploadAnswer

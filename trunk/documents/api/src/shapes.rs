@@ -51,6 +51,7 @@ const SOURCES: &[(&str, &str)] = &[
     ("import", include_str!("import.rs")),
     ("file", include_str!("file.rs")),
     ("files", include_str!("files.rs")),
+    ("file_search", include_str!("file_search.rs")),
     ("folder", include_str!("folder.rs")),
     ("", include_str!("secret.rs")),
 ];

@@ -31,3 +31,4 @@ pub use methods::{Handler, Registry, StreamHandler, register};
 pub use platform::{
     BoxFuture, EditGuard, IndexEdit, Look, Pending, Platform, Progress, Reached, Rows, Snapshot,
 };
+pub use search::utf16_ranges;

@@ -151,7 +151,9 @@ async fn discard(replica: &dyn Platform, index: SearchIndex) {
     drop(replica.run_edit(Box::new(move |overlay| drop(index.discard(overlay)))).await);
 }
 
-fn utf16_ranges(Highlighted { text, matches }: &Highlighted) -> Vec<MatchRange> {
+/// The matches of a text, as the API counts them.
+#[must_use]
+pub fn utf16_ranges(Highlighted { text, matches }: &Highlighted) -> Vec<MatchRange> {
     let units = |at: usize| text[..at].encode_utf16().count() as u64;
     matches.iter().map(|it| MatchRange { start: units(it.start), end: units(it.end) }).collect()
 }

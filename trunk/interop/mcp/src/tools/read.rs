@@ -8,9 +8,10 @@ use crate::{field_types, output};
 use rhizome_api::data::{
     CompareOp, Direction, Document, Filter, GetRequest, OrderBy, QueryRequest,
 };
+use rhizome_api::file_search::{FileHit, FileSearchAnswer, FileSearchRequest};
 use rhizome_api::search::{Hit, SearchRequest};
 use rhizome_api::select::{Condition, Cursor, Selection};
-use rhizome_api::{ApiError, DataGet, DataQuery, DataSearchRanked, Problem};
+use rhizome_api::{ApiError, DataGet, DataQuery, DataSearchRanked, FilesSearch, Problem};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -28,7 +29,8 @@ const EXCERPT_BYTES_MAX: usize = 1 << 10;
 const ID: &str = "__name__";
 
 /// Searches the text of the allowed collections, also in allowed spaces, best matches first. Pass a
-/// result's `path` and `space` to `get`. The contents of files are not searched.
+/// result's `path` and `space` to `get`. Matches inside the PDF, office and text files of allowed
+/// folders come last, and have a `folder`. `files_not_searched` says what was left out.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Search {
@@ -88,6 +90,7 @@ impl Tool for Search {
         let limit = page_size(self.limit)?;
         let mut pod = authorizer.connect(self.space.clone()).await?;
         let by_phone = self.by_phone(&authorizer, &mut pod).await?;
+        let (words, covers_files) = (self.query.clone(), self.collection.is_none());
         let request = SearchRequest {
             app: own_app(),
             collection: None,
@@ -98,6 +101,13 @@ impl Tool for Search {
             ranked: true,
         };
         let answer = pod.call::<DataSearchRanked>(request).await?;
+        let found = answer.found + by_phone.len() as u64;
+        let offset = Some(self.offset.saturating_sub(found));
+        let inside = FileSearchRequest { words, limit: Some(limit), offset };
+        let files = match covers_files && has_folders(&pod) {
+            true => pod.call::<FilesSearch>(inside).await?,
+            false => FileSearchAnswer::default(),
+        };
         let show = |hit: &Hit| {
             // A bound document of another space is reached by its path alone.
             let space = hit.space.as_ref().filter(|space| pod.grant().spaces.contains(space));
@@ -115,8 +125,9 @@ impl Tool for Search {
             .map(show)
             .map(|it| if is_repeated(&it) { Value::Null } else { it });
         let all = by_phone.iter().skip(self.offset as usize).cloned().chain(ranked);
+        let all = all.chain(files.hits.iter().map(show_file));
         let mut results = output::fitting(all.take(limit as usize));
-        let (count, found) = (results.len() as u64, answer.found + by_phone.len() as u64);
+        let (count, found) = (results.len() as u64, found + files.found);
         results.retain(|it| !it.is_null());
         let end = self.offset.saturating_add(count);
         Ok(json!({
@@ -124,9 +135,19 @@ impl Tool for Search {
             "total": found.saturating_sub(count - results.len() as u64),
             "approximate": answer.approximate,
             "unavailable_spaces": answer.unavailable,
+            "files_not_searched": Vec::from_iter(files.unsearched.iter().map(ToString::to_string)),
             "next_offset": (count > 0 && end < found).then_some(end),
         }))
     }
+}
+
+fn has_folders(pod: &Connection) -> bool {
+    let access = &pod.grant().access;
+    access.read.iter().chain(&access.write).any(|it| it.starts_with("/org.rhizome.files/"))
+}
+
+fn show_file(FileHit { folder_name, path, space, page, excerpt, .. }: &FileHit) -> Value {
+    json!({ "folder": folder_name, "path": path, "space": space, "page": page, "excerpt": excerpt })
 }
 
 impl Search {
