@@ -4,21 +4,36 @@ import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { bundlePdfReader } from './pdf-bundle.js';
 
 const HERE = fileURLToPath(new URL('.', import.meta.url));
 
 /**
- * Returns the files to serve by name, and the paths of the sources that they were built from.
+ * Returns the files to serve by name, including the PDF reader's, and the paths of their sources.
  * @param {string} entry Relative to this folder, like `copied`.
  * @param {string[]} copied Files that are served unchanged.
  * @param {string} [packages] The folder that contains `node_modules`.
  */
 export async function bundle(entry, copied, packages = HERE) {
+  const pdf = await bundlePdfReader((path, define) => compile(path, define, packages), packages);
+  const page = await compile(entry, pdf.define, packages);
+  const inputs = [...page.inputs, ...pdf.inputs, ...copied].map((path) => resolve(HERE, path));
+  /** @type {Map<string, Uint8Array | string>} */
+  const files = new Map([...page.files, ...pdf.files]);
+  for (const path of copied) files.set(basename(path), readFileSync(join(HERE, path)));
+  files.set('licenses.txt', [licenses(inputs), ...pdf.notices].join('\n\n'));
+  const sources = inputs.filter((path) => !path.includes('node_modules') && existsSync(path));
+  return { files, sources };
+}
+
+/** @param {string} entry @param {Record<string, string>} define @param {string} packages */
+async function compile(entry, define, packages) {
   /** @type {typeof import('esbuild')} */
   const { build } = createRequire(join(packages, 'package.json'))('esbuild');
   const { outputFiles, metafile } = await build({
     absWorkingDir: HERE,
     entryPoints: [entry],
+    define,
     outdir: 'dist',
     bundle: true,
     minify: true,
@@ -29,13 +44,8 @@ export async function bundle(entry, copied, packages = HERE) {
     metafile: true,
     write: false,
   });
-  const inputs = [...Object.keys(metafile.inputs), ...copied].map((path) => resolve(HERE, path));
-  /** @type {Map<string, Uint8Array | string>} */
   const files = new Map(outputFiles.map(({ path, contents }) => [basename(path), contents]));
-  for (const path of copied) files.set(basename(path), readFileSync(join(HERE, path)));
-  files.set('licenses.txt', licenses(inputs));
-  const sources = inputs.filter((path) => !path.includes('node_modules') && existsSync(path));
-  return { files, sources };
+  return { files, inputs: Object.keys(metafile.inputs) };
 }
 
 /**

@@ -132,7 +132,7 @@ pub(crate) enum Command {
     /// Read, write, query and watch documents.
     #[command(subcommand, arg_required_else_help = true, before_help = data::EXAMPLES)]
     Data(data::DataCommand),
-    /// Search documents and file names, best matches first.
+    /// Search documents and files, best matches first.
     #[command(before_help = search::EXAMPLES)]
     Search(search::SearchArgs),
     /// Share documents with other people.

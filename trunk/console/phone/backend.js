@@ -5,6 +5,7 @@
 import { OfflineFiles } from '../app/files/offline.ts';
 import { diffWordsWithSpace } from 'diff';
 import { isSubscription } from '../app/monitor.js';
+import { LocalContentSearch } from '../app/search/contents/local.ts';
 import { statusReader } from './status.js';
 
 /** After this time, two texts are shown as entirely different. */
@@ -16,11 +17,12 @@ export async function replicaBackend(replica) {
   const policies = await replica.ask('replica.methods');
   // The phone has no transfers for the methods that take a file.
   const forwarded = Object.keys(policies).filter((method) => policies[method].console === 'yes');
-  const readStatus = statusReader(replica);
-  /** @type {Record<string, (request: never, onEvent?: (event: never) => void) => unknown>} */
+  const [readStatus, contents] = [statusReader(replica), new LocalContentSearch()];
+  /** @type {Record<string, (request: never, onEvent?: (event: never) => void, signal?: AbortSignal) => unknown>} */
   const own = {
     status: () => readStatus(backend),
     'console.diff': ({ before, after }) => diff(before, after),
+    'files.search': (request, _, signal) => contents.search(backend, request, signal),
     async 'log.tail'(request, onEvent) {
       (await replica.ask('replica.timeline', JSON.stringify(request))).reverse().forEach(onEvent);
       return {};
@@ -37,7 +39,7 @@ export async function replicaBackend(replica) {
     async call(method, request, { signal, onEvent, onWarning } = {}) {
       if (isSubscription(method)) return replica.watch(method, request, onEvent, signal);
       if (!(method in own)) return replica.ask(method, JSON.stringify(request), onWarning);
-      return own[method](/** @type {never} */ (request), onEvent);
+      return own[method](/** @type {never} */ (request), onEvent, signal);
     },
     transfer: () => Promise.reject(new Error('Use the console on your computer for this.')),
     forIdentity: () => backend,

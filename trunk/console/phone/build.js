@@ -9,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 import { bundle } from '../bundle.js';
+import { PDF_DATA } from '../pdf-bundle.js';
 
 /** @param {string} path */
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
@@ -29,7 +30,8 @@ const { values, positionals } = parseArgs({
 const outdir = resolve(positionals[0] ?? here('../../../target/share/rhizome/app'));
 const { files } = await bundle('phone/main.js', COPIED.map((path) => `phone/${path}`));
 
-const hashes = [...files].map(([name, bytes]) => [name, createHash('sha256').update(bytes).digest('hex')]);
+const cached = [...files].filter(([name]) => name !== PDF_DATA);
+const hashes = cached.map(([name, bytes]) => [name, createHash('sha256').update(bytes).digest('hex')]);
 const worker = readFileSync(here('../../../sdk/js/src/offline/worker.js'), 'utf8');
 files.set('worker.js', worker.replace('__FILES__', JSON.stringify(Object.fromEntries(hashes))));
 

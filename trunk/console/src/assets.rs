@@ -9,7 +9,8 @@ use std::path::PathBuf;
 
 static APP: Dir<'_> = include_dir!("$OUT_DIR/app");
 
-const TYPES: [(&str, &str); 5] = [
+const TYPES: [(&str, &str); 6] = [
+    (".bin", "application/octet-stream"),
     (".html", "text/html; charset=utf-8"),
     (".js", "text/javascript; charset=utf-8"),
     (".css", "text/css; charset=utf-8"),

@@ -206,7 +206,7 @@ const MAIN_HELP: Expect = expect![[r#"
       init         Create an identity on this computer
       status       Show sync status and which devices have your data
       folder       Keep folders in sync between devices, and restore their files
-      search       Search documents and file names, best matches first
+      search       Search documents and files, best matches first
       data         Read, write, query and watch documents
       import       Import notes, tables, contacts, mail and more
       export       Export all data as Markdown, CSV, JSON and attachments

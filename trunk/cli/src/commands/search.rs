@@ -3,11 +3,12 @@
 use super::data::say_more;
 use crate::context::Context;
 use crate::format::clean_line;
-use crate::render::{self, search::FILES_APP};
+use crate::render;
 use clap::Args;
 use rhizome_api::file_search::{FileSearchAnswer, FileSearchRequest, UnsearchedReason};
 use rhizome_api::search::{SearchAnswer, SearchRequest};
 use rhizome_api::{ApiError, DataSearchRanked, Exit, FilesSearch, Method};
+use rhizome_files::APP as FILES_APP;
 use rhizome_pod::Client;
 use serde::Serialize;
 use std::collections::BTreeSet;

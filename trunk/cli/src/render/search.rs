@@ -6,9 +6,8 @@ use crate::table::Table;
 use rhizome_api::file_search::{FileHit, FileSearchAnswer};
 use rhizome_api::search::{Hit, MatchRange, SearchAnswer};
 use rhizome_api::word;
+use rhizome_files::APP as FILES_APP;
 use rhizome_pod::DEFAULT_APP;
-
-pub(crate) const FILES_APP: &str = "org.rhizome.files";
 
 /// Each result's title, location and excerpt; with `--plain`, one row each.
 pub(crate) fn results(answer: &SearchAnswer, contents: &FileSearchAnswer, look: &Look) -> String {

@@ -7,17 +7,20 @@ import { baseName, size } from '../model/format.js';
 import { dataUrl } from '../ui/files.js';
 import { type Entry, type FolderRef, openFile } from './contents.ts';
 import { type Media, extension, mediaOf } from './names.ts';
+import { PdfView } from './pdf-view.tsx';
 import { PICTURE_BYTES_MAX } from './thumbnails.ts';
 
-const BYTES_MAX = { image: PICTURE_BYTES_MAX, video: 200e6, audio: 200e6, text: 1e6 };
+const BYTES_MAX = { image: PICTURE_BYTES_MAX, video: 200e6, audio: 200e6, text: 1e6, pdf: 200e6 };
 
-/** `source` is an address, the text, or the reason why there is no preview. */
-type Shown = { kind: Media['kind'] | 'text' | 'none'; source: string };
+/** `source` is an address, the text, or the reason why there is no preview. A blob is a PDF. */
+type Shown = { kind: Media['kind'] | 'text' | 'none'; source: string } | Blob;
 
 export function Viewer({ folder, entry }: { folder: FolderRef; entry: Entry }) {
   const state = useLoad((signal) => load(folder, entry, signal), []);
   const [isBroken, setBroken] = useState(false);
-  const show = ({ kind, source }: Shown) => {
+  const show = (shown: Shown) => {
+    if (shown instanceof Blob) return <PdfView file={shown} />;
+    const { kind, source } = shown;
     const media = { src: source, onError: () => setBroken(true) };
     if (kind === 'none' || isBroken) {
       const cause = isBroken ? 'This browser cannot read the format, or it is damaged.' : source;
@@ -36,12 +39,13 @@ export function Viewer({ folder, entry }: { folder: FolderRef; entry: Entry }) {
 
 async function load(folder: FolderRef, entry: Entry, signal: AbortSignal): Promise<Shown> {
   const none = (source: string): Shown => ({ kind: 'none', source });
-  const { kind, type } = mediaOf(entry.path) ?? ({ kind: 'text', type: '' } as const);
-  if (extension(entry.path).toLowerCase() === 'pdf') return none('Rhizome cannot show PDF files.');
+  const other = extension(entry.path).toLowerCase() === 'pdf' ? 'pdf' : 'text';
+  const { kind, type } = mediaOf(entry.path) ?? ({ kind: other, type: '' } as const);
   if (entry.bytes > BYTES_MAX[kind]) {
     return none(`Files of this type have no preview above ${size(BYTES_MAX[kind])}.`);
   }
   const contents = await openFile(folder, entry, signal);
+  if (kind === 'pdf') return contents;
   if (kind === 'image') return { kind, source: await dataUrl(contents, type) };
   if (kind === 'text') {
     const source = await contents.text();

@@ -14,7 +14,7 @@ import './search.css';
 
 export interface Item extends Ref {
   space?: string | null;
-  file?: { folder: string; path: string } | null;
+  file?: { folder: string; path: string; page?: number | null } | null;
 }
 
 /** The collections that have their own screen. */
@@ -32,6 +32,7 @@ export function destination({ app, path, space, file }: Item) {
   const scope: Record<string, string> = space ? { space } : {};
   if (file) {
     const parent = file.path.split('/').slice(0, -1).join('/');
+    if (file.page) scope.page = String(file.page);
     const link = href('files', { folder: file.folder, path: parent, file: file.path, ...scope });
     return { screen: 'files' as const, label: 'File', link };
   }

@@ -8,16 +8,12 @@ import { usePod } from '../hooks/pod.ts';
 import { baseName, count } from '../model/format.js';
 import { Warnings } from '../share/mark.tsx';
 import type { Backend } from '../types.js';
+import { type Range, afterTyping, highlight } from './common.tsx';
+import { ContentResults, useContents } from './contents/results.tsx';
 import { type Item, ItemRow, itemKey } from './item.tsx';
 import { findByPhone } from './phones.ts';
 
 const PAGE = 30;
-
-/** Waits for a pause in typing. */
-const DELAY_MS = 120;
-
-/** UTF-16 offsets. */
-type Range = { start: number; end: number };
 
 interface Ranked {
   found: number;
@@ -35,8 +31,7 @@ interface Ranked {
 type Query = { words: string; app?: string; collections?: string[] };
 
 async function search(backend: Backend, query: Query, offset: number, signal: AbortSignal) {
-  await new Promise((resolve) => setTimeout(resolve, DELAY_MS));
-  signal.throwIfAborted();
+  await afterTyping(signal);
   const request = { ...query, ranked: true, offset, limit: PAGE };
   const page: Ranked = await backend.call('data.search', request, { signal });
   const listed = new Set(page.documents.map(itemKey));
@@ -53,21 +48,33 @@ export function Results(query: Query) {
   const [paging, setPaging] = useState({ words, offset: 0 });
   const offset = paging.words === words ? paging.offset : 0;
   const state = useLive((signal) => search(backend, query, offset, signal), [words, offset]);
+  const contents = useContents(words, !query.app && !query.collections);
   const shown = useRef(state.value);
   shown.current = state.value ?? shown.current;
   if (state.error) return <ErrorNotice error={state.error} retry={state.reload} />;
   if (!shown.current) return <Loading />;
   const { found, added, documents, spaces, approximate, unavailable = [] } = shown.current;
-  const total = `${count(found + added, 'result')}${approximate ? ' with a similar spelling' : ''}`;
+  const inFiles = contents.value?.found ?? 0;
+  const total = [
+    (found + added > 0 || inFiles === 0) &&
+      `${count(found + added, 'result')}${approximate ? ' with a similar spelling' : ''}`,
+    inFiles > 0 && `${count(inFiles, 'result')} inside files`,
+  ];
+  const unread = new Set([...unavailable, ...(contents.value?.unavailable ?? [])]);
+  const isBusy = state.loading || contents.loading;
   const turn = (by: number) => {
     setPaging({ words, offset: offset + by });
     scrollTo(0, 0);
   };
   return (
     <>
-      <Warnings of={unavailable.map((name) => `Space ${name} could not be searched.`)} />
-      <small role="status">{state.loading ? 'Searching…' : total}</small>
-      <div class="card results" aria-busy={state.loading || undefined}>
+      <Warnings of={[...unread].map((name) => `Space ${name} could not be searched.`)} />
+      <small role="status">{isBusy ? 'Searching…' : total.filter(Boolean).join(', ')}</small>
+      <div
+        class="card results"
+        aria-busy={state.loading || undefined}
+        hidden={found + added === 0 && (inFiles > 0 || (contents.loading && !contents.value))}
+      >
         {found + added === 0 && (
           <Empty icon="search" title="Nothing found" detail="Try fewer words." />
         )}
@@ -85,14 +92,7 @@ export function Results(query: Query) {
         {offset > 0 && <Button onClick={() => turn(-PAGE)}>Previous</Button>}
         {offset + PAGE < found && <Button onClick={() => turn(PAGE)}>Next</Button>}
       </div>
+      <ContentResults state={contents} />
     </>
   );
 }
-
-const highlight = (text: string, ranges: Range[] = []) => [
-  ...ranges.flatMap(({ start, end }, index) => [
-    text.slice(ranges[index - 1]?.end ?? 0, start),
-    <mark>{text.slice(start, end)}</mark>,
-  ]),
-  text.slice(ranges.at(-1)?.end ?? 0),
-];

@@ -68,6 +68,8 @@ pub struct Unsearched {
 pub enum UnsearchedReason {
     /// This device has not indexed it yet. Each request continues to index for two seconds.
     Indexing,
+    /// The phone app's download budget is used up by newer files.
+    OverBudget,
     /// No pod has extracted its text yet.
     Pending,
     /// It is a PDF, and the pod that read it lacks `pdftotext`.
@@ -90,6 +92,7 @@ impl std::fmt::Display for Unsearched {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let reason = match self.reason {
             UnsearchedReason::Indexing => "not indexed yet; search again",
+            UnsearchedReason::OverBudget => "over the download budget",
             UnsearchedReason::Pending => "text not extracted yet",
             UnsearchedReason::MissingPdftotext => "pdftotext is missing; install poppler-utils",
             UnsearchedReason::Unavailable => "not on any connected device",
