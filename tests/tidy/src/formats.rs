@@ -114,6 +114,8 @@ const OTHERS: &[(&str, &str)] = &[
     ("account.md", "trunk/daemon/host/fixtures/account-v1.json"),
     ("account.md", "trunk/daemon/host/fixtures/passkeys-v1.json"),
     ("batch.md", "trunk/documents/doc/fixtures/batch-fold-v2.bin"),
+    ("derived.md", "trunk/documents/files/fixtures/derived-v1.cbor"),
+    ("derived.md", "trunk/documents/files/fixtures/derived-summary-v1.cbor"),
     ("document.md", "trunk/documents/doc/fixtures/document-v2.bin"),
     ("envelope.md", "root/seal/fixtures/envelope-v1.bin"),
     ("event.md", "root/log/fixtures/event-body-v1.bin"),

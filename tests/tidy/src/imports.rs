@@ -45,6 +45,7 @@ pub const TABLE: &[Row] = &[
     pure("trunk/documents/schema", &["root/block"]),
     pure("trunk/documents/lines", &["root/block", "trunk/documents/schema"]),
     pure("trunk/documents/files", &["trunk/documents/schema"]),
+    pure("trunk/documents/picture", &[]),
     pure("trunk/folders/folder", &["root/block", "trunk/documents/files"]),
     pure("trunk/sites/worker", &[]),
     pure(
@@ -205,6 +206,10 @@ pub const TABLE: &[Row] = &[
         &["trunk/documents/schema", "trunk/documents/files", "trunk/documents/import"],
     ),
     io(
+        "trunk/folders/decoder",
+        &["trunk/documents/files", "trunk/documents/picture", "trunk/documents/import", "trunk/folders/extract"],
+    ),
+    io(
         "trunk/interop/importing",
         &[
             "root/identity",
@@ -339,6 +344,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/fediverse/mastodon",
         &[
+            "trunk/documents/picture",
             "trunk/fediverse/activity",
             "trunk/documents/api",
             "trunk/daemon/home",
@@ -584,6 +590,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/interop/mcp",
         &[
+            "trunk/documents/picture",
             "trunk/documents/import",
             "trunk/interop/dav",
             "trunk/documents/lines",
@@ -599,6 +606,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/cli",
         &[
+            "trunk/folders/decoder",
             "trunk/folders/directory",
             "trunk/backups/pinning",
             "trunk/documents/files",

@@ -21,6 +21,7 @@ pub const PURE: &[&str] = &[
     "rhizome-schema",
     "rhizome-lines",
     "rhizome-files",
+    "rhizome-picture",
     "rhizome-folder",
     "rhizome-worker",
     "rhizome-doc",

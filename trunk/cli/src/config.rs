@@ -112,6 +112,8 @@ pub(crate) struct PodConfig {
     /// Whether this device keeps earlier versions of documents that a cloud peer keeps, too. Off by
     /// default: then disk space comes back by itself.
     pub(crate) keep_history: Option<bool>,
+    /// Whether this device derives thumbnails and text from synced files. On by default.
+    pub(crate) derive: Option<bool>,
 }
 
 impl PodConfig {
@@ -154,6 +156,7 @@ impl PodConfig {
             site_certificates: self.site_certificates.or(next.site_certificates),
             metrics: self.metrics.or(next.metrics),
             keep_history: self.keep_history.or(next.keep_history),
+            derive: self.derive.or(next.derive),
         }
     }
 
@@ -228,6 +231,7 @@ impl PodConfig {
             tenant_certificates: limits::variable(text, "RHIZOME_TENANT_CERTIFICATES")?,
             site_certificates: limits::variable(text, "RHIZOME_SITE_CERTIFICATES")?,
             metrics: parsed(text("RHIZOME_METRICS")?, "RHIZOME_METRICS", "an address")?,
+            derive: parsed(text("RHIZOME_DERIVE")?, "RHIZOME_DERIVE", "true or false")?,
             keep_history: parsed(
                 text("RHIZOME_KEEP_HISTORY")?,
                 "RHIZOME_KEEP_HISTORY",

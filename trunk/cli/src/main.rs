@@ -35,6 +35,11 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
     let words: Vec<_> = std::env::args_os().collect();
+    if let [_, command, directory] = &words[..]
+        && command == rhizome_files::media::COMMAND
+    {
+        return derive_file(directory.as_ref());
+    }
     let cli = match arguments::read(&words) {
         Ok(cli) => cli,
         Err(unread) => return failure::report_unread(&unread, &words),
@@ -70,6 +75,13 @@ fn main() -> ExitCode {
             failure::report(&error, &context.errors, context.json.then_some(name))
         }
     }
+}
+
+/// The decoder process of a pod. It reads no settings and starts no runtime.
+fn derive_file(directory: &std::path::Path) -> ExitCode {
+    let Err(source) = rhizome_decoder::run(directory) else { return ExitCode::SUCCESS };
+    let error = ApiError::new(Problem::INTERNAL, "cannot derive a thumbnail or text");
+    failure::report(&error.caused_by(&source), &look::Look::bare(), None)
 }
 
 /// Ends `work` at once when the person has pressed Ctrl-C so often. The pod notices that nobody

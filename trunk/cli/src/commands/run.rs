@@ -154,6 +154,7 @@ fn settings(config: &PodConfig, context: &Context) -> PodSettings {
     settings.download_bandwidth = config.download_bandwidth.map(Size::bytes);
     settings.app_dir = config.app_dir.clone().or_else(packaged);
     settings.console_url = config.console_url.clone();
+    settings.decoder = std::env::current_exe().ok().filter(|_| config.derive.unwrap_or(true));
     let has_app = settings.installed_app().is_some() || settings.console_url.is_some();
     if let Some(dir) = settings.app_dir.as_ref().filter(|_| config.browsers.is_some() && !has_app) {
         context.warn(&format!(

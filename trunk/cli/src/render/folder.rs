@@ -1,6 +1,7 @@
 //! Synced folders: their state, their problems, and the command that solves each.
 
 pub(crate) mod cache;
+mod derived;
 pub(crate) mod history;
 pub(crate) mod lifecycle;
 
@@ -153,6 +154,7 @@ fn details(folder: &FolderStatus, look: &Look) -> String {
         lines.push(format!("only: {}", folder.only.join(", ")));
     }
     lines.extend(folder.remote.iter().flat_map(cache::remote_files));
+    lines.extend(folder.derived.iter().flat_map(derived::lines));
     match folder.state {
         State::Remote => lines.push(format!("to sync it here: {}", join_command(folder))),
         State::Idle if !folder.watching => {

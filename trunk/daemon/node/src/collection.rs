@@ -92,6 +92,15 @@ impl Collector {
     }
 }
 
+impl Identity {
+    /// Whether files or attachments are being stored.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_importing(&self) -> bool {
+        self.collector.is_importing()
+    }
+}
+
 /// Lets a queued request check for attachment imports when it runs.
 pub struct Imports(std::sync::Weak<()>);
 

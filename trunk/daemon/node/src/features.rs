@@ -139,6 +139,20 @@ pub trait IdentityHook: Send + Sync {
     /// Attachments of an identity or space may be lost. Stores those that its backups have.
     async fn repair_from_backups(&self, _node: &Node, _replica: &Arc<Identity>) {}
 
+    /// Versions of a folder may have expired, and their contents are about to be released. Deletes
+    /// what was derived from them, and returns whether it wrote anything.
+    ///
+    /// # Errors
+    ///
+    /// An error ends the expiry pass before the release.
+    async fn versions_expired(
+        &self,
+        _replica: &Arc<Identity>,
+        _folder: rhizome_files::FolderId,
+    ) -> Result<bool, ApiError> {
+        Ok(false)
+    }
+
     /// Saves what belongs in the identity or space `replica`, but is only on the disk so far. It
     /// must end within a bounded time. The feature's holdings report what remains unsaved.
     async fn save_files(&self, _node: &Node, _replica: IdentityId) {}

@@ -46,6 +46,9 @@ pub struct PodSettings {
     pub app_dir: Option<PathBuf>,
     /// Where phones load the app instead. That site can read the data of the phones that use it.
     pub console_url: Option<String>,
+    /// The `rhizome` binary that derives thumbnails and text in a child process. Without it, the
+    /// pod leaves that to the other pods.
+    pub decoder: Option<PathBuf>,
 }
 
 impl PodSettings {

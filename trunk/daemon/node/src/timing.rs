@@ -36,6 +36,8 @@ pub struct Timing {
     pub ancestor: Duration,
     /// How long all admins may be absent before status warns.
     pub absent_admin: Duration,
+    /// How long another device is left to derive the thumbnails of its own files.
+    pub derive: Duration,
 }
 
 impl Default for Timing {
@@ -49,6 +51,7 @@ impl Default for Timing {
             stall: Duration::from_secs(60),
             ancestor: Duration::from_mins(10),
             absent_admin: Duration::from_hours(30 * 24),
+            derive: Duration::from_mins(10),
         }
     }
 }
@@ -82,6 +85,7 @@ impl Timing {
             ("stall_ms", &mut timing.stall),
             ("ancestor_ms", &mut timing.ancestor),
             ("absent_admin_ms", &mut timing.absent_admin),
+            ("derive_ms", &mut timing.derive),
         ];
         let names = fields.each_ref().map(|(name, _)| *name).join(", ");
         for item in overrides.split(',').map(str::trim).filter(|item| !item.is_empty()) {

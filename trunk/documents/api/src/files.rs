@@ -163,7 +163,7 @@ pub struct StatRequest {
 pub struct ReadRequest {
     /// The folder.
     pub folder: String,
-    /// The version id.
+    /// The version id, or `PACK.NUMBER` for a part of a pack of thumbnails or text.
     pub version: String,
     /// The position of the first byte.
     #[serde(default)]

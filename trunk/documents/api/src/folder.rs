@@ -170,6 +170,9 @@ pub struct FolderStatus {
     /// The contents that this pod leaves to its peers, if any. Only `folder.status` counts them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remote: Option<RemoteFiles>,
+    /// Its thumbnails and text, if it has files for that. Only `folder.status` reports them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub derived: Option<DerivedFiles>,
     /// What it is doing.
     pub state: State,
     /// Why it is paused, unless the user paused it.
@@ -207,6 +210,33 @@ pub struct FolderStatus {
     /// When the last scan finished.
     #[serde(default)]
     pub scanned_ms: Option<u64>,
+}
+
+/// The files of a folder that lack a thumbnail or text. They sync like all others.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct DerivedFiles {
+    /// Files that this pod is about to decode.
+    pub waiting: u64,
+    /// Why it does not decode them now.
+    #[serde(default)]
+    pub paused: Option<String>,
+    /// Files that their decoder refused.
+    pub damaged: u64,
+    /// Files that exceed a limit of size, memory or time.
+    pub too_large: u64,
+    /// The programs that other files need.
+    pub missing_programs: Vec<MissingProgram>,
+}
+
+/// A program without which some files have no thumbnail or text.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct MissingProgram {
+    /// `ffmpeg`, `heif-convert` or `pdftotext`.
+    pub program: String,
+    /// The Debian package that has it.
+    pub package: String,
+    /// The number of files that wait for it.
+    pub files: u64,
 }
 
 /// The versions of a folder whose contents are fetched on demand. Backups and the directories of

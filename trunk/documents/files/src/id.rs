@@ -70,6 +70,10 @@ hex_bytes!(
     VersionId, 16
 );
 hex_bytes!(
+    /// A pack of derived results. Random.
+    PackId, 16
+);
+hex_bytes!(
     /// The SHA-256 of a file's contents.
     Digest, 32
 );

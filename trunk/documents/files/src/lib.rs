@@ -5,6 +5,8 @@
 //! storage to `rhizome-handlers` and sync decisions to `rhizome-folder`. See
 //! `docs/format/files.md`.
 //!
+//! [`pack`] has the thumbnails, dates and text that pods derive from files.
+//!
 //! [`safe_path()`] and [`unhidden`] check the paths that importers read and that documents name.
 
 mod conflict;
@@ -13,7 +15,9 @@ mod expired;
 mod folder;
 mod hidden;
 mod id;
+pub mod media;
 mod note_scope;
+pub mod pack;
 mod path;
 mod safe_path;
 mod version;

@@ -12,6 +12,7 @@ mod lifecycle;
 mod lineage;
 mod lookups;
 mod notes;
+mod packs;
 mod protected;
 pub(crate) mod restore;
 mod versions;
@@ -19,7 +20,7 @@ mod writer;
 
 pub use attachment::read_attachment;
 pub use browse::{list, stat};
-pub use content::{Chunks, read_bytes};
+pub use content::{Chunks, read_bytes, read_chunk};
 pub use edit::{check_movable, copy, delete, put_chunks, rename, set_modified};
 pub use expire::{Expired, Expiry};
 pub use folders::{

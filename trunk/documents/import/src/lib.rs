@@ -20,6 +20,7 @@ mod contacts;
 mod content_lines;
 mod copies;
 mod csv_table;
+pub mod capture_date;
 mod detect;
 mod earlier;
 mod evernote;

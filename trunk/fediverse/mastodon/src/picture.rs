@@ -1,13 +1,12 @@
 //! Re-encodes pictures, so that only their pixels are published.
 
 use data_encoding::HEXLOWER;
-use image::codecs::jpeg::JpegEncoder;
 use image::codecs::png::PngEncoder;
-use image::{DynamicImage, ImageDecoder, ImageError, ImageFormat, ImageReader};
+use image::{DynamicImage, ImageError, ImageFormat};
 use rhizome_activity::Media;
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
-use std::io::Cursor;
+use rhizome_picture::DecodeError;
 
 /// The largest file that is decoded.
 pub const INPUT_BYTES_MAX: usize = 16 << 20;
@@ -35,7 +34,7 @@ impl Picture {
     /// Fails unless the file is a JPEG, PNG or WebP picture within the limits.
     pub fn new(file: &[u8], description: &str) -> Result<Self, ApiError> {
         let format = image::guess_format(file).map_err(|it| unreadable(&it))?;
-        let mut image = decode(file, format)?;
+        let mut image = decode(file)?;
         let is_png = format == ImageFormat::Png || image.color().has_alpha();
         let mut side = SIDE_MAX;
         let bytes = loop {
@@ -84,37 +83,25 @@ pub(crate) fn blank() -> Vec<u8> {
     encode(&grey.into(), true).expect("PNG supports RGB")
 }
 
-fn decode(file: &[u8], format: ImageFormat) -> Result<DynamicImage, ApiError> {
+fn decode(file: &[u8]) -> Result<DynamicImage, ApiError> {
     let too_large =
         || ApiError::new(Problem::TOO_LARGE, "a picture can have at most 16 MiB and 40 megapixels");
     if file.len() > INPUT_BYTES_MAX {
         return Err(too_large());
     }
-    let reader = ImageReader::with_format(Cursor::new(file), format);
-    let mut decoder = reader.into_decoder().map_err(|it| unreadable(&it))?;
-    let (width, height) = decoder.dimensions();
-    if !(1..=PIXELS_MAX).contains(&(u64::from(width) * u64::from(height))) {
-        return Err(too_large());
+    match rhizome_picture::decode(file, PIXELS_MAX) {
+        Ok(decoded) => Ok(decoded.upright(SIDE_MAX)),
+        Err(DecodeError::TooLarge) => Err(too_large()),
+        Err(DecodeError::Unreadable(error)) => Err(unreadable(&error)),
     }
-    let orientation = decoder.orientation().map_err(|it| unreadable(&it))?;
-    let image = DynamicImage::from_decoder(decoder).map_err(|it| unreadable(&it))?;
-    let mut image: DynamicImage = match image.color().has_alpha() {
-        true => image.into_rgba8().into(),
-        false => image.into_rgb8().into(),
-    };
-    image.apply_orientation(orientation);
-    Ok(image)
 }
 
 fn encode(image: &DynamicImage, is_png: bool) -> Result<Vec<u8>, ImageError> {
-    let mut bytes = Vec::new();
-    match is_png {
-        true => image.write_with_encoder(PngEncoder::new(&mut bytes))?,
-        false => {
-            image.write_with_encoder(JpegEncoder::new_with_quality(&mut bytes, JPEG_QUALITY))?;
-        }
+    if !is_png {
+        return rhizome_picture::jpeg(image, JPEG_QUALITY);
     }
-    Ok(bytes)
+    let mut bytes = Vec::new();
+    image.write_with_encoder(PngEncoder::new(&mut bytes)).map(|()| bytes)
 }
 
 fn unreadable(error: &ImageError) -> ApiError {

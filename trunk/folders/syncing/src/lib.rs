@@ -2,11 +2,12 @@
 //!
 //! `rhizome-folder` decides what to sync and `rhizome-directory` accesses the disk. This crate
 //! stores versions in an identity or a space, runs one worker per folder, and serves the
-//! `folder.*` methods. A pod without folders runs no task for them.
+//! `folder.*` methods. One more task per identity or space derives thumbnails and text.
 #![expect(clippy::disallowed_methods, reason = "IO shell: owns tasks, timers and the folder list")]
 
 mod catalog;
 mod conflicts;
+mod deriving;
 mod entry_upkeep;
 mod folders;
 mod holdings;
@@ -14,6 +15,7 @@ mod list;
 mod methods;
 mod mode;
 mod notes;
+mod platform;
 mod restored;
 mod sent;
 mod store;
@@ -37,6 +39,7 @@ pub fn register(features: &mut Features, options: &PodOptions) {
     let kind = rhizome_node::holdings::FOLDER;
     features.add_holdings(kind, |node, it| Box::pin(holdings::list(node, it)));
     features.add_hook(Hook);
+    deriving::register(features, options);
     add_methods! { features;
         plain FolderAdd => methods::add;
         bare FolderList => methods::list;

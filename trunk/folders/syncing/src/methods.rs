@@ -53,6 +53,7 @@ pub(crate) async fn status(
     let mut answer = statuses(caller.node(), &known)?;
     for (status, known) in answer.folders.iter_mut().zip(&known) {
         status.remote = cache::remote_files(caller.node(), known).await?;
+        status.derived = crate::deriving::status(caller.node(), known);
     }
     Ok(answer)
 }

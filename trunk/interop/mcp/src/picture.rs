@@ -1,9 +1,6 @@
 //! Prepares a picture for a model. No IO.
 
-use image::codecs::jpeg::JpegEncoder;
-use image::metadata::Orientation;
-use image::{DynamicImage, ImageDecoder, ImageFormat, ImageReader, Rgb, RgbImage};
-use std::io::Cursor;
+use image::ImageFormat;
 
 /// Larger files are not read as pictures.
 pub(crate) const FILE_BYTES_MAX: usize = 32 << 20;
@@ -38,42 +35,27 @@ pub(crate) fn prepare(file: Vec<u8>) -> Option<Picture> {
     if format == ImageFormat::Gif {
         return (is_small && file.ends_with(b";")).then_some(Picture { media_type, bytes: file });
     }
-    let mut decoder = ImageReader::with_format(Cursor::new(&file), format).into_decoder().ok()?;
-    let ((width, height), orientation) = (decoder.dimensions(), decoder.orientation().ok()?);
-    if !(1..=PIXELS_MAX).contains(&(u64::from(width) * u64::from(height))) {
-        return None;
-    }
-    let mut image = DynamicImage::from_decoder(decoder).ok()?;
-    if is_small && width.max(height) <= SIDE_MAX && orientation == Orientation::NoTransforms {
+    let decoded = rhizome_picture::decode(&file, PIXELS_MAX).ok()?;
+    let (width, height) = decoded.dimensions();
+    if is_small && width.max(height) <= SIDE_MAX && decoded.is_upright() {
         return Some(Picture { media_type, bytes: file });
     }
-    let mut side = SIDE_MAX.min(width.max(height));
+    let mut image = decoded.upright(SIDE_MAX);
     loop {
-        image = image.thumbnail(side, side);
-        let (mut upright, mut bytes) = (image.clone(), Vec::new());
-        upright.apply_orientation(orientation);
-        let mut encoder = JpegEncoder::new_with_quality(&mut bytes, JPEG_QUALITY);
-        encoder.encode_image(&on_white(upright)).ok()?;
+        let bytes = rhizome_picture::jpeg(&image, JPEG_QUALITY).ok()?;
         if bytes.len() <= BYTES_MAX {
             return Some(Picture { media_type: ImageFormat::Jpeg.to_mime_type(), bytes });
         }
-        side = side * 3 / 4;
+        let side = image.width().max(image.height()) * 3 / 4;
+        image = image.thumbnail(side, side);
     }
-}
-
-/// JPEG has no transparency, and transparent pixels are usually black.
-fn on_white(image: DynamicImage) -> RgbImage {
-    let image = image.into_rgba8();
-    RgbImage::from_fn(image.width(), image.height(), |x, y| {
-        let [red, green, blue, alpha] = image.get_pixel(x, y).0;
-        let blend = |it: u8| 255 - (u16::from(255 - it) * u16::from(alpha) / 255) as u8;
-        Rgb([red, green, blue].map(blend))
-    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use image::DynamicImage;
+    use std::io::Cursor;
 
     fn transparent_png(width: u32) -> Vec<u8> {
         let mut file = Cursor::new(Vec::new());

@@ -32,7 +32,7 @@ pub struct Placed<'a> {
 /// The path and fields of a photo's details, if it has any.
 #[must_use]
 pub fn details(folder: FolderId, photo: Placed<'_>) -> Option<(String, Fields)> {
-    let Details { caption, is_favorite, is_archived, location, people } = &photo.item.details;
+    let Details { caption, is_favorite, is_archived, location, people, taken } = &photo.item.details;
     let names = || Value::Array(people.iter().map(|name| name.as_str().into()).collect());
     let optional = [
         ("caption", (!caption.is_empty()).then(|| Value::Text(caption.clone()))),
@@ -40,6 +40,7 @@ pub fn details(folder: FolderId, photo: Placed<'_>) -> Option<(String, Fields)> 
         ("archived", is_archived.then_some(Value::Bool(true))),
         ("location", location.map(|(latitude, longitude)| Value::GeoPoint { latitude, longitude })),
         ("people", (!people.is_empty()).then(names)),
+        ("taken", taken.clone().map(Value::Text)),
     ];
     let present = optional.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?)));
     let mut fields = Fields::from_iter(present);

@@ -4,7 +4,6 @@
 //! [`Contents::place`] decides where each one goes. [`documents`] builds the albums and captions.
 //! `rhizome-importing` opens the archives and writes the result. See `docs/format/photos.md`.
 
-mod date;
 pub mod documents;
 mod metadata;
 mod parts;

@@ -15,6 +15,8 @@ pub struct Details {
     pub location: Option<(f64, f64)>,
     /// The names of the people in it.
     pub people: Vec<String>,
+    /// The sidecar's capture date, if the file itself has another.
+    pub taken: Option<String>,
 }
 
 impl Details {
@@ -75,6 +77,7 @@ impl Metadata {
                 is_archived: flag("archived"),
                 location: location(&json["geoData"]).or_else(|| location(&json["geoDataExif"])),
                 people: people.filter_map(|person| text(&person["name"])).collect(),
+                taken: None,
             },
             is_trashed: flag("trashed"),
             is_locked: flag("inLockedFolder"),

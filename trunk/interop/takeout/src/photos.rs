@@ -1,10 +1,10 @@
 //! Joins the photos of a Takeout with their sidecars, and finds duplicates and albums.
 
-use crate::date::Date;
 use crate::metadata::Metadata;
 use crate::scan::{Album, Item, Reader, Report, Scan, ScanError, describe};
 use crate::sidecar::{CLIPPED_LENGTH, Key, split_extension};
 use rhizome_files::{Digest, nfc};
+use rhizome_import::capture_date::Date;
 use rhizome_import::{Entry, disk_name, names_photos};
 use std::collections::BTreeMap;
 
@@ -199,7 +199,8 @@ fn is_automatic(directory: &str) -> bool {
 
 impl Photo {
     fn finish(self, report: &mut Report) -> Item {
-        let Self { item, date, is_trashed } = self;
+        let Self { mut item, date, is_trashed } = self;
+        item.details.taken = date.filter(|date| date.is_correction).map(|date| date.text());
         let (directory, warning) = match date {
             _ if item.is_private => ("Locked".to_owned(), "locked photo is stored in Locked"),
             _ if is_trashed => ("Deleted".to_owned(), "photo from the trash is stored in Deleted"),

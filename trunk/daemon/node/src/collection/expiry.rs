@@ -12,6 +12,7 @@ use crate::{api_error, snapshot};
 use rhizome_api::ApiError;
 use rhizome_api::folder::ExpireAnswer;
 use rhizome_engine::{FileExpiry, RetentionClock};
+use rhizome_files::FolderId;
 use rhizome_handlers::files::{Expiry, Versions, all_folders, folder_info};
 use rhizome_home::IdentityHome;
 use rhizome_home::blocking::{block_in_place, lock};
@@ -115,6 +116,7 @@ pub async fn expire_now(
         if !dry_run {
             schedule.set_release_due(true, true);
             expired.delete(versions).await?;
+            run_hooks(identity, versions.folder()).await?;
             attest(identity).await?;
             answer.waiting = release(identity, true).await?;
             lock(&schedule.obstacle).clone_from(&answer.waiting);
@@ -183,12 +185,24 @@ async fn daily_pass(identity: &Identity, now_ms: u64) -> Result<Option<String>, 
             let versions = Versions::new(identity, folder.id());
             has_deleted |= expiry.select(versions)?.delete(versions).await?;
         }
+        has_deleted |= run_hooks(identity, folder.id()).await?;
     }
     schedule.update(|stored| (stored.deletion_due, stored.release_due) = (false, true))?;
     if has_deleted {
         attest(identity).await?;
     }
     release(identity, false).await
+}
+
+/// Hooks delete only here, before the attestation: a later deletion would postpone the release.
+async fn run_hooks(identity: &Identity, folder: FolderId) -> Result<bool, ApiError> {
+    let Some(node) = identity.file_cache.node() else { return Ok(false) };
+    let Some(replica) = node.open_in(&identity.home) else { return Ok(false) };
+    let mut has_written = false;
+    for hook in node.hooks() {
+        has_written |= hook.versions_expired(&replica, folder).await?;
+    }
+    Ok(has_written)
 }
 
 async fn may_expire(identity: &Identity) -> Result<Result<(), ReleaseObstacle>, ApiError> {

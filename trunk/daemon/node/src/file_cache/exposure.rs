@@ -311,8 +311,9 @@ pub fn are_overwritten(
     roots: &BTreeSet<Cid>,
 ) -> Result<bool, ApiError> {
     let directory_only = listed_by(identity, facts.me, roots, |_| true)?;
-    let deleted = super::references::only_in_deleted_folders(identity, roots)?;
-    Ok(roots.iter().all(|root| directory_only.contains_key(root) || deleted.contains(root))
+    let mut spare = super::references::only_in_deleted_folders(identity, roots)?;
+    spare.append(&mut super::references::in_packs(identity, roots)?);
+    Ok(roots.iter().all(|root| directory_only.contains_key(root) || spare.contains(root))
         && count_current(identity, roots)? == 0)
 }
 
@@ -404,7 +405,7 @@ fn scans(identity: &Identity) -> &FileScans {
     &identity.handle.listeners.barrier.file_scans
 }
 
-/// Counts the `missing` attachments except those that only old versions refer to.
+/// Counts the `missing` attachments except those that only old versions or packs refer to.
 fn count_current(identity: &Identity, missing: &BTreeSet<Cid>) -> Result<u64, ApiError> {
     pass(identity, missing, std::iter::empty(), &[], &mut |_, _| {})
 }
@@ -439,6 +440,7 @@ fn pass<'a>(
             }
         })?;
     }
+    old.append(&mut super::references::in_packs(identity, missing)?);
     Ok((missing.len() - old.difference(&current).count()) as u64)
 }
 

@@ -65,6 +65,20 @@ pub(super) fn only_in_deleted_folders(
     Ok(&deleted - &used)
 }
 
+/// The `roots` that hold thumbnails or text, which a pod can derive again. It blocks.
+pub(super) fn in_packs(
+    identity: &Identity,
+    roots: &BTreeSet<Cid>,
+) -> Result<BTreeSet<Cid>, ApiError> {
+    let mut found = BTreeSet::new();
+    for folder in if roots.is_empty() { Vec::new() } else { all_folders(identity)? } {
+        Versions::new(identity, folder.id()).each_pack(&mut |pack| {
+            found.extend(pack.parts.iter().map(|it| it.link).filter(|it| roots.contains(it)));
+        })?;
+    }
+    Ok(found)
+}
+
 /// The deleted folders of an identity or space, each as `REPLICA/FOLDER`. It blocks.
 #[must_use]
 pub fn deleted_folders(replica: &Identity) -> Vec<String> {

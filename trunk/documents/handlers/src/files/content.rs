@@ -66,10 +66,46 @@ pub async fn read_bytes(
     request: ReadRequest,
 ) -> Result<(Vec<u8>, Option<u64>), ApiError> {
     let replica = &*context.replica()?;
-    let version = open(context, replica, &request.folder, Use::Read)?.named(&request.version)?;
+    let versions = open(context, replica, &request.folder, Use::Read)?;
+    let (name, size, content) = match versions.part(&request.version)? {
+        Some(part) => (request.version, part.bytes, Some(part)),
+        None => {
+            let version = versions.named(&request.version)?;
+            (version.path.to_string(), version.size, version.content)
+        }
+    };
     let range = (request.offset, request.length);
-    let content = version.content.as_ref();
-    Blocks::of(context, replica)?.range(version.path.as_str(), content, version.size, range).await
+    Blocks::of(context, replica)?.range(&name, content.as_ref(), size, range).await
+}
+
+/// Decrypts the chunk with this number, which must exist. `fetch` supplies encrypted blocks.
+///
+/// # Errors
+///
+/// Fails if `fetch` does, or if the blocks do not match `content`.
+pub async fn read_chunk<F: Future<Output = Result<Vec<u8>, ApiError>>>(
+    content: &BlobRef,
+    number: u64,
+    fetch: impl Fn(Cid) -> F,
+) -> Result<Vec<u8>, ApiError> {
+    let corrupt = || ApiError::new(Problem::DAMAGED, "the contents do not match the version");
+    let BlobRef { link, key, bytes, depth, .. } = *content;
+    let mut link = Link { cid: link, key };
+    // Checks that the depth matches the length.
+    Walk::new(TreeRef { link, bytes, depth }, u64::MAX).map_err(|_| corrupt())?;
+    for level in (0..=depth).rev() {
+        let sealed = fetch(link.cid).await?;
+        let plain = open_block(&link.cid, &link.key, &sealed, BLOCK_BYTES_MAX);
+        let plain = plain.map_err(|_| corrupt())?;
+        if level == 0 {
+            let length = (bytes - number * CHUNK_BYTES as u64).min(CHUNK_BYTES as u64);
+            return Some(plain).filter(|it| it.len() as u64 == length).ok_or_else(corrupt);
+        }
+        let child = number / (FANOUT as u64).pow(u32::from(level) - 1) % FANOUT as u64;
+        let children = node_links(link.cid, &plain).map_err(|_| corrupt())?;
+        link = *children.get(child as usize).ok_or_else(corrupt)?;
+    }
+    Err(corrupt())
 }
 
 pub(crate) async fn upload(
@@ -110,7 +146,7 @@ impl<'a> Blocks<'a> {
         let Some(content) = content.filter(|_| offset < size) else {
             return Ok((Vec::new(), None));
         };
-        let chunk = self.chunk(content, offset / CHUNK_BYTES as u64).await?;
+        let chunk = read_chunk(content, offset / CHUNK_BYTES as u64, |cid| self.fetch(cid)).await?;
         let rest = &chunk[(offset % CHUNK_BYTES as u64) as usize..];
         let length = length.unwrap_or(u64::MAX).min(rest.len() as u64);
         let next = Some(offset + length).filter(|&next| next < size);
@@ -200,28 +236,6 @@ impl<'a> Blocks<'a> {
         let sealed = self.platform.block(self.replica, cid).await?.ok_or_else(unknown)?;
         let plain = open_block(&cid, key, &sealed, BLOCK_BYTES_MAX).ok();
         Ok((cid, plain.filter(|plain| plain.len() == PART_BYTES).ok_or_else(unknown)?))
-    }
-
-    /// The chunk with this number, which must exist.
-    async fn chunk(&self, content: &BlobRef, number: u64) -> Result<Vec<u8>, ApiError> {
-        let corrupt = || ApiError::new(Problem::DAMAGED, "the contents do not match the version");
-        let BlobRef { link, key, bytes, depth, .. } = *content;
-        let mut link = Link { cid: link, key };
-        // Checks that the depth matches the length.
-        Walk::new(TreeRef { link, bytes, depth }, u64::MAX).map_err(|_| corrupt())?;
-        for level in (0..=depth).rev() {
-            let sealed = self.fetch(link.cid).await?;
-            let plain = open_block(&link.cid, &link.key, &sealed, BLOCK_BYTES_MAX);
-            let plain = plain.map_err(|_| corrupt())?;
-            if level == 0 {
-                let length = (bytes - number * CHUNK_BYTES as u64).min(CHUNK_BYTES as u64);
-                return Some(plain).filter(|it| it.len() as u64 == length).ok_or_else(corrupt);
-            }
-            let child = number / (FANOUT as u64).pow(u32::from(level) - 1) % FANOUT as u64;
-            let children = node_links(link.cid, &plain).map_err(|_| corrupt())?;
-            link = *children.get(child as usize).ok_or_else(corrupt)?;
-        }
-        Err(corrupt())
     }
 
     /// An encrypted block, from another device if it is not stored here.

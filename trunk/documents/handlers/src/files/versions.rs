@@ -126,7 +126,9 @@ impl<'a> Versions<'a> {
         self.replica
     }
 
-    pub(super) fn folder(self) -> FolderId {
+    /// The id of the folder.
+    #[must_use]
+    pub fn folder(self) -> FolderId {
         self.folder
     }
 

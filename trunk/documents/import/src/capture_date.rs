@@ -10,25 +10,55 @@ const OFFSET_S_MAX: i64 = 14 * 60 * 60;
 
 /// When a photo was taken.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) struct Date {
-    pub(crate) origin: Origin,
-    pub(crate) unix_ms: i64,
+pub struct Date {
+    /// Where it is from.
+    pub origin: Origin,
+    /// The instant. A time without an offset counts as UTC.
+    pub unix_ms: i64,
     /// The local time if it is known, or else UTC.
-    pub(crate) local: DateTime,
+    pub local: DateTime,
+    /// The offset of `local`, if that is known to be local time.
+    offset_minutes: Option<i16>,
+    /// Whether a sidecar contradicts the file's own date.
+    pub is_correction: bool,
 }
 
 /// The least reliable comes first.
 #[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
-pub(crate) enum Origin {
+pub enum Origin {
+    /// The file's name.
     Name,
+    /// Its EXIF data.
     Exif,
+    /// A Takeout's sidecar.
     Sidecar,
 }
 
 impl Date {
-    /// `head` is the beginning of the file.
-    pub(crate) fn of(taken_s: Option<i64>, head: &[u8], name: &str) -> Option<Self> {
-        let own = Self::of_exif(head).or_else(|| Self::of_name(name));
+    /// The date in a file's EXIF data, or else in its name.
+    #[must_use]
+    pub fn of_file(file: &[u8], name: &str) -> Option<Self> {
+        Self::of_exif(file).or_else(|| Self::of_name(name))
+    }
+
+    /// The date as `2019-03-04T10:15:00`, followed by its offset if that is known.
+    #[must_use]
+    pub fn text(&self) -> String {
+        let zone = match self.offset_minutes {
+            None if self.is_correction => "Z".to_owned(),
+            None => String::new(),
+            Some(minutes) => {
+                let sign = if minutes < 0 { '-' } else { '+' };
+                format!("{sign}{:02}:{:02}", minutes.abs() / 60, minutes.abs() % 60)
+            }
+        };
+        format!("{}{zone}", self.local)
+    }
+
+    /// The date of a photo whose sidecar has the time `taken_s`. `head` is the file's beginning.
+    #[must_use]
+    pub fn of(taken_s: Option<i64>, head: &[u8], name: &str) -> Option<Self> {
+        let own = Self::of_file(head, name);
         let taken = taken_s.and_then(|seconds| Timestamp::from_second(seconds).ok());
         let Some(taken) = taken.filter(|it| Offset::UTC.to_datetime(*it).year() > 0) else {
             return own;
@@ -37,15 +67,17 @@ impl Date {
         let utc = Offset::UTC.to_datetime(taken);
         let agrees = |local: &DateTime| local.duration_since(utc).as_secs().abs() <= OFFSET_S_MAX;
         let local = own.map(|date| date.local).filter(agrees).unwrap_or(utc);
-        Some(Self { origin: Origin::Sidecar, unix_ms: taken.as_millisecond(), local })
+        let is_correction = own.is_some_and(|date| !agrees(&date.local));
+        let (origin, unix_ms) = (Origin::Sidecar, taken.as_millisecond());
+        Some(Self { origin, unix_ms, local, offset_minutes: None, is_correction })
     }
 
-    fn new(origin: Origin, [year, rest @ ..]: [i16; 6], offset_minutes: i16) -> Option<Self> {
+    fn new(origin: Origin, [year, rest @ ..]: [i16; 6], offset_minutes: Option<i16>) -> Option<Self> {
         let [month, day, hour, minute, second] = rest.map(|it| i8::try_from(it).unwrap_or(-1));
         let local = DateTime::new(year, month, day, hour, minute, second, 0).ok()?;
-        let offset = Offset::from_seconds(i32::from(offset_minutes) * 60).ok()?;
+        let offset = Offset::from_seconds(i32::from(offset_minutes.unwrap_or(0)) * 60).ok()?;
         let unix_ms = offset.to_timestamp(local).ok()?.as_millisecond();
-        (year > 0).then_some(Self { origin, unix_ms, local })
+        (year > 0).then_some(Self { origin, unix_ms, local, offset_minutes, is_correction: false })
     }
 
     fn of_exif(head: &[u8]) -> Option<Self> {
@@ -56,7 +88,7 @@ impl Date {
         };
         let mut at = exif::DateTime::from_ascii(&text(exif::Tag::DateTimeOriginal)?).ok()?;
         let has_offset = text(exif::Tag::OffsetTimeOriginal).map(|it| at.parse_offset(&it).is_ok());
-        let offset = at.offset.filter(|_| has_offset == Some(true)).unwrap_or(0);
+        let offset = at.offset.filter(|_| has_offset == Some(true));
         let [month, day, hour, minute, second] =
             [at.month, at.day, at.hour, at.minute, at.second].map(i16::from);
         let year = i16::try_from(at.year).ok()?;
@@ -79,7 +111,7 @@ impl Date {
             };
             let ranges = [0..4, 4..6, 6..8, 8..10, 10..12, 12..14];
             let numbers = ranges.map(|range| digits[range].parse::<i16>().unwrap_or(-1));
-            Self::new(Origin::Name, numbers, 0).filter(|_| (1970..2100).contains(&numbers[0]))
+            Self::new(Origin::Name, numbers, None).filter(|_| (1970..2100).contains(&numbers[0]))
         })
     }
 }
@@ -118,6 +150,18 @@ mod tests {
         assert_eq!(date(Some(i64::MAX), &head, name), "Exif 2020-01-01T00:30:00 1577835000");
         let unset = jpeg("0000:00:00 00:00:00", "");
         assert_eq!(date(None, &unset, name), "Name 2019-03-04T10:15:00 1551694500");
+    }
+
+    #[test]
+    fn the_text_has_a_known_offset_and_only_a_contradicting_sidecar_is_a_correction() {
+        let head = jpeg("2020:01:01 00:30:00", "-03:30");
+        assert_eq!(Date::of_file(&head, "a").unwrap().text(), "2020-01-01T00:30:00-03:30");
+        assert_eq!(Date::of_file(b"", "20190304101500").unwrap().text(), "2019-03-04T10:15:00");
+        let correction = |taken_s, head| {
+            Date::of(Some(taken_s), head, "a").filter(|it| it.is_correction).map(|it| it.text())
+        };
+        assert_eq!(correction(86_400, &head[..]).as_deref(), Some("1970-01-02T00:00:00Z"));
+        assert_eq!([correction(1577851200, &head[..]), correction(86_400, b"")], [None, None]);
     }
 
     #[test]
