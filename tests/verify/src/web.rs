@@ -23,6 +23,7 @@ pub const PURE: &[&str] = &[
     "rhizome-files",
     "rhizome-picture",
     "rhizome-folder",
+    "rhizome-extract",
     "rhizome-worker",
     "rhizome-doc",
     "rhizome-engine",
