@@ -11,6 +11,7 @@ pub mod backup;
 pub mod car;
 pub mod control;
 pub mod dav;
+pub mod derived;
 pub mod document;
 pub mod event;
 mod family;

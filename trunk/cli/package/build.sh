@@ -114,7 +114,7 @@ Architecture: $architecture
 Maintainer: ${DEBFULLNAME:-Rhizome contributors}${DEBEMAIL:+ <$DEBEMAIL>}
 Installed-Size: $(du -sk deb/usr | cut -f1)
 Depends: ${depends#shlibs:Depends=}
-Recommends: xdg-utils, xdg-desktop-portal-gtk | xdg-desktop-portal-backend
+Recommends: ffmpeg, libheif-examples, poppler-utils, xdg-utils, xdg-desktop-portal-gtk | xdg-desktop-portal-backend
 Section: utils
 Priority: optional
 Description: local-first, end-to-end encrypted personal data store

@@ -91,6 +91,9 @@ impl Backlog {
 
     /// The versions to [`Self::schedule`] since the last call. It blocks.
     pub fn read_changes(&mut self, versions: Versions<'_>) -> Result<Vec<Candidate>, ApiError> {
+        if !self.missing_programs().is_empty() {
+            self.installed.retain(|name| is_installed(name));
+        }
         let is_new = |name: &str| !self.installed.contains(&name) && is_installed(name);
         let has_new_program = self.missing_programs().into_keys().any(is_new);
         match self.version_changes.take().zip(self.pack_changes.take()) {
