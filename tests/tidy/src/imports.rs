@@ -45,6 +45,7 @@ pub const TABLE: &[Row] = &[
     pure("trunk/documents/schema", &["root/block"]),
     pure("trunk/documents/lines", &["root/block", "trunk/documents/schema"]),
     pure("trunk/documents/files", &["trunk/documents/schema"]),
+    pure("trunk/documents/picture", &[]),
     pure("trunk/folders/folder", &["root/block", "trunk/documents/files"]),
     pure("trunk/folders/extract", &[]),
     pure("trunk/sites/worker", &[]),
@@ -206,6 +207,10 @@ pub const TABLE: &[Row] = &[
         &["trunk/documents/schema", "trunk/documents/files", "trunk/documents/import"],
     ),
     io(
+        "trunk/folders/decoder",
+        &["trunk/documents/files", "trunk/documents/picture", "trunk/documents/import", "trunk/folders/extract"],
+    ),
+    io(
         "trunk/interop/importing",
         &[
             "root/identity",
@@ -340,6 +345,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/fediverse/mastodon",
         &[
+            "trunk/documents/picture",
             "trunk/fediverse/activity",
             "trunk/documents/api",
             "trunk/daemon/home",
@@ -602,6 +608,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/interop/mcp",
         &[
+            "trunk/documents/picture",
             "trunk/documents/import",
             "trunk/interop/dav",
             "trunk/documents/lines",
@@ -617,6 +624,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/cli",
         &[
+            "trunk/folders/decoder",
             "trunk/folders/directory",
             "trunk/backups/pinning",
             "trunk/documents/files",
