@@ -61,13 +61,15 @@ async fn photos_and_drive_files_are_imported_completed_and_undone() {
     let all = import("--batch all").unwrap();
     assert!(all["takeout"]["photos"]["moved"] == 1 && all["takeout"]["drive"]["unchanged"] == 2);
     assert_eq!(synced(), ["2008/01/a.jpg"]);
+    let taken = UNIX_EPOCH + Duration::from_secs(1_200_000_000);
+    assert_eq!(photos.join("2008/01/a.jpg").metadata().unwrap().modified().unwrap(), taken);
     assert!(run(&pod, "data query photo-albums").to_string().contains("2008/01/a.jpg"));
     assert!(run(&pod, "data query photo-details").to_string().contains("Tea"));
     let exported = run(&pod, &format!("export {}", dir.join("out").display()));
     assert!(exported["excluded"].is_null(), "{exported}");
     assert!(std::fs::read_to_string(dir.join("out/documents.jsonl")).unwrap().contains("Trip"));
     let copy = dir.join("out/folders/Photos/2008/01/a.jpg").metadata().unwrap();
-    assert_eq!(copy.modified().unwrap(), UNIX_EPOCH + Duration::from_secs(1_200_000_000));
+    assert_eq!(copy.modified().unwrap(), taken);
     let again = import("--batch again").unwrap();
     assert!(again["imported"] == 0 && again["updated"] == 0 && again["unchanged"] == 6, "{again}");
 

@@ -69,9 +69,9 @@ impl Round<'_> {
         None
     }
 
-    /// Applies a version that changes only the modification time, as WebDAV clients do after an
-    /// upload. The scan records the new stamp.
-    fn follow_date(&mut self, path: &RelPath, old: &Entry, head: Summary) {
+    /// Applies the new modification time of a version with the same contents, which a WebDAV client
+    /// or a Takeout import has set. The scan records the new stamp.
+    pub(super) fn follow_date(&mut self, path: &RelPath, old: &Entry, head: Summary) {
         if self.config.writes_disk()
             && head.kind == Kind::File
             && let Ok(Lookup::Found(new)) = self.store.lookup(head.id)

@@ -175,9 +175,13 @@ impl Round<'_> {
                 let is_same = (found.stamp.size, found.stamp.mtime_ns)
                     == (entry.stamp.size, entry.stamp.mtime_ns);
                 let stamp = if is_same { found.stamp } else { entry.stamp };
+                let old = self.state.trees.agreed.get(from.as_str());
                 self.left(&from);
                 self.tighten(&path, entry.version.id);
                 self.arrived(&path, Entry { stamp, ..entry });
+                if let Some(old) = old {
+                    self.follow_date(&path, &old, entry.version);
+                }
                 Ok(())
             }
             Err(Failure::Changed) => {
