@@ -77,7 +77,14 @@ fn build(out: &Path) -> io::Result<()> {
     install(&packages)
         .map_err(|error| io::Error::other(format!("cannot download npm packages: {error}")))?;
     let sources = run(Command::new("node").arg("build.js").arg(out.join("app")).arg(packages))?;
-    let scripts = ["build.js", "bundle.js", "pdf-bundle.js", "package.json", "package-lock.json", "tsconfig.json"];
+    let scripts = [
+        "build.js",
+        "bundle.js",
+        "pdf-bundle.js",
+        "package.json",
+        "package-lock.json",
+        "tsconfig.json",
+    ];
     sources.lines().chain(scripts).for_each(watch);
     Ok(())
 }

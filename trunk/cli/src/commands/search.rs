@@ -76,7 +76,8 @@ pub(crate) async fn perform(args: SearchArgs, context: &Context) -> Result<Exit,
     } else if answer.approximate {
         context.say("The results before those in files have only a similar word.");
     }
-    let (found, shown) = (answer.found + contents.found, answer.documents.len() + contents.hits.len());
+    let (found, shown) =
+        (answer.found + contents.found, answer.documents.len() + contents.hits.len());
     say_more(found, shown as u64, limit, context);
     for unsearched in &contents.unsearched {
         context.say(&format!("Not searched inside: {unsearched}"));

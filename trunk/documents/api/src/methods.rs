@@ -12,6 +12,7 @@ use crate::domain::{AddDomainRequest, Domain, DomainsAnswer, RemoveDomainRequest
 use crate::domain::{DomainCertificate, RetryCertificateRequest};
 use crate::draft::{DraftAnswer, DraftRequest};
 use crate::events::{EmitRequest, StreamPage, StreamReadRequest};
+use crate::file_search;
 use crate::method::{Empty, Method, NoEvent, Visitor};
 use crate::policy::{Apps, Audit, Bound, Console, Lens, Policy, Space};
 use crate::reducer::{
@@ -30,7 +31,6 @@ use crate::{
     list, log, peer, pin, pod, quarantine, recovery, snapshot, status, text,
 };
 use crate::{binding, contact, net, presence, proposal, rules, space};
-use crate::file_search;
 use crate::{changes, files, folder, gateway, mirror, operations, search, site, social};
 
 with_folder_rows! {

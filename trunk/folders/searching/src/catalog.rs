@@ -93,7 +93,9 @@ impl Catalog {
         let (mut listing, mut copies) = (Listing::default(), BTreeMap::<_, u32>::new());
         for (&version, &File { sha256, format, root, is_long }) in &self.files {
             let outcome = match format {
-                Format::Plain => Ok((Location { root, within: Within::Original(version) }, is_long)),
+                Format::Plain => {
+                    Ok((Location { root, within: Within::Original(version) }, is_long))
+                }
                 Format::Derived => best.get(&sha256).copied().unwrap_or(Err(Reason::Pending)),
                 Format::Unsupported => Err(Reason::Unsupported),
             };
@@ -102,7 +104,8 @@ impl Catalog {
                 let copy = copies.entry((sha256, is_plain)).and_modify(|it| *it += 1).or_default();
                 listing.texts.insert(Member(sha256, is_plain, *copy), Text { version, location });
             }
-            let reason = outcome.map_or_else(Some, |(_, is_cut)| is_cut.then_some(Reason::Truncated));
+            let reason =
+                outcome.map_or_else(Some, |(_, is_cut)| is_cut.then_some(Reason::Truncated));
             if let Some(reason) = reason {
                 *listing.unsearched.entry(reason).or_default() += 1;
             }

@@ -111,7 +111,8 @@ async fn targets_of(
         if context.check_read(APP, &folder.id().versions()).is_err() {
             continue;
         }
-        let mut index = folder::open(slots, caller.node(), &replica, folder.id()).lock_owned().await;
+        let mut index =
+            folder::open(slots, caller.node(), &replica, folder.id()).lock_owned().await;
         if folder.is_deleted() {
             index.erase(&*replica).await?;
             continue;

@@ -18,7 +18,8 @@ pub(crate) fn keep(
 ) -> Vec<bool> {
     let is_small =
         |it: &Manifest| it.bytes < SEGMENT_BYTES / 2 && it.members.len() < SEGMENT_MEMBERS / 2;
-    let merges = may_merge && segments.iter().filter(|it| is_small(it)).count() > SMALL_SEGMENTS_MAX;
+    let merges =
+        may_merge && segments.iter().filter(|it| is_small(it)).count() > SMALL_SEGMENTS_MAX;
     let mut indexed = BTreeSet::<Member>::new();
     let stays = |segment: &&Manifest| {
         let is_valid = segment.members.iter().all(|it| is_wanted(it) && !indexed.contains(it));
@@ -50,7 +51,8 @@ mod tests {
 
     #[test]
     fn many_small_segments_are_merged_and_full_ones_stay() {
-        let all = Vec::from_iter((0..10).map(|it| manifest(SEGMENT_BYTES >> (9 * it.min(1)), &[it])));
+        let all =
+            Vec::from_iter((0..10).map(|it| manifest(SEGMENT_BYTES >> (9 * it.min(1)), &[it])));
         let all = Vec::from_iter(&all);
         assert_eq!(keep(&all, &|_| true, true), Vec::from_iter((0..10).map(|it| it == 0)));
         assert_eq!(keep(&all, &|_| true, false), [true; 10]);

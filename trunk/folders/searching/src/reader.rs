@@ -56,7 +56,8 @@ impl<'a> Reader<'a> {
             return Ok(None);
         }
         let (folder, version) = (self.folder.to_string(), location.block());
-        let read = read_bytes(self.context, ReadRequest { folder, version, offset: 0, length: None });
+        let read =
+            read_bytes(self.context, ReadRequest { folder, version, offset: 0, length: None });
         let is_absent = |error: &ApiError| {
             let problems = [Problem::FILE_UNAVAILABLE, Problem::FILE_NOT_FOUND, Problem::DAMAGED];
             problems.iter().any(|problem| problem.id == error.id)

@@ -49,7 +49,8 @@ impl Segment {
     pub(crate) fn stored(rows: &dyn Index, folder: FolderId) -> Result<Vec<Self>, ApiError> {
         let (prefix, mut found) = (manifests(folder), Vec::new());
         let scanned = scan_prefix(rows, &prefix, false, &mut |key, value| {
-            let manifest = serde_json::from_slice(value).ok().filter(|it: &Manifest| it.v == VERSION);
+            let manifest =
+                serde_json::from_slice(value).ok().filter(|it: &Manifest| it.v == VERSION);
             let id = key[prefix.len()..].try_into().map(Digest);
             found.extend(id.map(|id| Self::new(folder, id, manifest.unwrap_or_default())));
             ControlFlow::Continue(())
@@ -68,7 +69,8 @@ impl Segment {
         let json = serde_json::to_vec(&manifest).expect("a manifest is plain data");
         let segment = Self::new(folder, Digest::of(&json), manifest);
         let view = |(at, (_, text)): (usize, (Member, String))| {
-            let path = collection(folder, segment.id).doc(&at.to_string()).expect("digits are an id");
+            let path =
+                collection(folder, segment.id).doc(&at.to_string()).expect("digits are an id");
             ([&space(VIEW_SPACE)[..], &path.key()].concat(), record(text))
         };
         let views: MemoryIndex = texts.into_iter().enumerate().map(view).collect();
