@@ -122,7 +122,7 @@ async function seesCases(tab) {
   for (const [words, ...expected] of CASES) {
     await tab.fill({ 'Search everything': '' });
     await tab.fill({ 'Search everything': words });
-    await tab.root.getByRole('status').getByText(expected.length ? /1 result inside files/ : '0 results').waitFor();
+    await tab.sees(expected.length ? /1 result inside files/ : '0 results');
     const rows = await tab.root.getByRole('region', { name: 'Inside files' }).getByRole('link').allInnerTexts();
     const shown = rows.map((row) => [row.split('\n')[0], /(?:Page|Slide|Sheet) (\d)/.exec(row)?.[1]].join(' ').trim());
     assert.deepEqual(shown, expected.map((it) => it.replace('flat/', '')), words);
@@ -142,7 +142,9 @@ async function readsPdf(tab, name) {
   const corner = (canvas) => [...canvas.getContext('2d').getImageData(5, canvas.height - 5, 1, 1).data];
   assert.deepEqual(await page.locator('canvas').evaluate(corner), [255, 0, 0, 255]);
   assert.equal(await tab.page.evaluate(() => globalThis.ran), undefined);
+  await preview.click('Zoom in');
   await preview.audit(`${name}-pdf`);
+  assert.equal(await preview.field('Page number').inputValue(), '3');
   await preview.click('Close');
 }
 

@@ -33,7 +33,7 @@ export async function showPdf(container: HTMLElement, file: Blob, { page = 1, pa
   const pages = create('div', { className: 'pdf-pages', tabIndex: 0, role: 'region', ariaLabel: 'Pages' });
   pages.append(...sheets.map(({ element }) => element));
   const root = create('div', { className: 'pdf-reader' });
-  const { bar, go } = toolbar(pages, pdf.numPages);
+  const { bar, go } = toolbar(pages, pdf.numPages, signal);
   root.append(pages, bar);
   container.replaceChildren(root);
   signal.addEventListener('abort', () => root.remove());
@@ -41,27 +41,37 @@ export async function showPdf(container: HTMLElement, file: Blob, { page = 1, pa
   drawVisible(pages, sheets, signal);
 }
 
-function toolbar(pages: HTMLElement, total: number) {
+function toolbar(pages: HTMLElement, total: number, signal: AbortSignal) {
   const sheets = [...pages.children] as HTMLElement[];
   const field = create('input', { type: 'number', min: 1, max: sheets.length, ariaLabel: 'Page number' });
   let zoom = ZOOMS.indexOf(1);
+  /** The last scroll position that the field describes, and the pages' width then. */
+  let place = { top: 0, height: 1, width: 0 };
+  const scrollTo = (top: number) => {
+    pages.scrollTop = top;
+    place = { top: pages.scrollTop, height: pages.scrollHeight, width: sheets[0].clientWidth };
+  };
   const go = (number: number) => {
-    const valid = Math.min(Math.max(Math.trunc(number) || 1, 1), sheets.length);
-    pages.scrollTop = sheets[valid - 1].offsetTop - sheets[0].offsetTop;
-    field.valueAsNumber = valid;
+    field.valueAsNumber = Math.min(Math.max(Math.trunc(number) || 1, 1), sheets.length);
+    scrollTo(sheets[field.valueAsNumber - 1].offsetTop - sheets[0].offsetTop);
   };
   const zoomBy = (step: number) => {
-    const read = pages.scrollTop / pages.scrollHeight;
     zoom = Math.min(Math.max(zoom + step, 0), ZOOMS.length - 1);
     pages.style.setProperty('--pdf-zoom', String(ZOOMS[zoom]));
-    pages.scrollTop = read * pages.scrollHeight;
   };
+  // Zooming and turning the device keep the place.
+  const resizes = new ResizeObserver(() => {
+    if (place.width !== sheets[0].clientWidth) scrollTo((place.top / place.height) * pages.scrollHeight);
+  });
+  resizes.observe(sheets[0]);
+  signal.addEventListener('abort', () => resizes.disconnect());
   field.onchange = () => go(field.valueAsNumber);
   pages.onscroll = () => {
+    const { scrollTop: top, scrollHeight: height, clientHeight } = pages;
+    if (top === place.top || place.width !== sheets[0].clientWidth) return;
+    place = { ...place, top, height };
     // The line moves from the top to the bottom of the view, so that the last page is reached.
-    const line = (pages.scrollTop / (pages.scrollHeight - pages.clientHeight || 1)) * pages.scrollHeight;
-    const isShown = (sheet?: HTMLElement) => sheet && Math.abs(sheet.offsetTop - sheets[0].offsetTop - pages.scrollTop) < 1;
-    if (isShown(sheets[field.valueAsNumber - 1])) return;
+    const line = (top / (height - clientHeight || 1)) * height;
     field.valueAsNumber = Math.max(sheets.findLastIndex(({ offsetTop }) => offsetTop <= line), 0) + 1;
   };
   const button = (textContent: string, ariaLabel: string, step: number) =>

@@ -9,12 +9,13 @@ use rhizome_api::data::{
     CompareOp, Direction, Document, Filter, GetRequest, OrderBy, QueryRequest,
 };
 use rhizome_api::file_search::{FileHit, FileSearchAnswer, FileSearchRequest};
-use rhizome_api::search::{Hit, SearchRequest};
+use rhizome_api::search::{Hit, SearchAnswer, SearchRequest};
 use rhizome_api::select::{Condition, Cursor, Selection};
 use rhizome_api::{ApiError, DataGet, DataQuery, DataSearchRanked, FilesSearch, Problem};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 const LIMIT_DEFAULT: u64 = 20;
@@ -90,7 +91,8 @@ impl Tool for Search {
         let limit = page_size(self.limit)?;
         let mut pod = authorizer.connect(self.space.clone()).await?;
         let by_phone = self.by_phone(&authorizer, &mut pod).await?;
-        let (words, covers_files) = (self.query.clone(), self.collection.is_none());
+        let words = self.query.clone();
+        let covers_files = self.collection.is_none() && is_granted(&pod, "org.rhizome.files");
         let request = SearchRequest {
             app: own_app(),
             collection: None,
@@ -100,11 +102,14 @@ impl Tool for Search {
             offset: Some(self.offset.saturating_sub(by_phone.len() as u64)),
             ranked: true,
         };
-        let answer = pod.call::<DataSearchRanked>(request).await?;
+        let answer = match covers_files && !is_granted(&pod, rhizome_request::DEFAULT_APP) {
+            true => SearchAnswer::default(),
+            false => pod.call::<DataSearchRanked>(request).await?,
+        };
         let found = answer.found + by_phone.len() as u64;
         let offset = Some(self.offset.saturating_sub(found));
         let inside = FileSearchRequest { words, limit: Some(limit), offset };
-        let files = match covers_files && has_folders(&pod) {
+        let files = match covers_files {
             true => pod.call::<FilesSearch>(inside).await?,
             false => FileSearchAnswer::default(),
         };
@@ -130,20 +135,22 @@ impl Tool for Search {
         let (count, found) = (results.len() as u64, found + files.found);
         results.retain(|it| !it.is_null());
         let end = self.offset.saturating_add(count);
+        let unavailable = BTreeSet::from_iter(answer.unavailable.iter().chain(&files.unavailable));
         Ok(json!({
             "results": results,
             "total": found.saturating_sub(count - results.len() as u64),
             "approximate": answer.approximate,
-            "unavailable_spaces": answer.unavailable,
+            "unavailable_spaces": unavailable,
             "files_not_searched": Vec::from_iter(files.unsearched.iter().map(ToString::to_string)),
             "next_offset": (count > 0 && end < found).then_some(end),
         }))
     }
 }
 
-fn has_folders(pod: &Connection) -> bool {
-    let access = &pod.grant().access;
-    access.read.iter().chain(&access.write).any(|it| it.starts_with("/org.rhizome.files/"))
+/// Whether the grant has any collection of `app`.
+fn is_granted(pod: &Connection, app: &str) -> bool {
+    let (access, prefix) = (&pod.grant().access, format!("/{app}/"));
+    access.read.iter().chain(&access.write).any(|it| it.starts_with(&prefix))
 }
 
 fn show_file(FileHit { folder_name, path, space, page, excerpt, .. }: &FileHit) -> Value {
