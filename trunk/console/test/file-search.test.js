@@ -12,7 +12,7 @@ import { Tab, skip as skipBrowser } from './browser.js';
 import { officeFile, pdfOf } from './documents.js';
 import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { launchFor, linkByQrCode, newPhone, restart } from './phone.js';
-import { PROGRAM, Pod, folderWith } from './pod.js';
+import { PROGRAM, Pod, TIMEOUT_MS, folderWith } from './pod.js';
 import { runSteps } from './steps.js';
 
 const skip = skipBrowser || skipHttps || (spawnSync('pdftotext', ['-v']).error && 'pdftotext is not installed');
@@ -169,13 +169,14 @@ async function useConsole({ browser, pod, laptop }) {
 }
 
 async function usePhone({ t, host, pod, browser, laptop }) {
+  await pod.ask('data.settle', { level: 'copied', timeout_ms: TIMEOUT_MS });
   const phone = await newPhone(t, browser, { 'pods.test': host.port });
   await linkByQrCode(laptop, phone);
   await settled(pod);
-  await passes('the phone has the space', async () => {
-    await phone.fill({ 'Search everything': 'plan' });
-    await phone.sees('Shared · Trip');
-  });
+  // A search would fetch the texts, so the list of folders shows that the space has arrived.
+  await phone.go('Files');
+  await phone.sees('Maps');
+  await phone.go('Search');
   await pod.stop();
   await seesCases(phone);
   await phone.fill({ 'Search everything': 'narwhal' });
