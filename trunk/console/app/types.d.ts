@@ -130,6 +130,12 @@ export type Methods = {
     answer: { value: BackupEntry[] | BackupCopy; warnings: string[]; is_complete: boolean };
     event: never;
   };
+  /** An address that serves ranges of a version, or null if this browser cannot have one. */
+  'console.video': {
+    request: { folder: string; version: string; space?: string };
+    answer: { url: string | null };
+    event: never;
+  };
   'console.backup.close': { request: object; answer: object; event: never };
   'console.site.publish': Methods['site.publish'];
   'console.export': { request: { to: string }; answer: { complete: boolean }; event: never };

@@ -6,6 +6,7 @@ import { OfflineFiles } from '../app/files/offline.ts';
 import { diffWordsWithSpace } from 'diff';
 import { isSubscription } from '../app/monitor.js';
 import { statusReader } from './status.js';
+import { videoServer } from './videos.js';
 
 /** After this time, two texts are shown as entirely different. */
 const DIFF_TIMEOUT_MS = 2000;
@@ -21,6 +22,7 @@ export async function replicaBackend(replica) {
   const own = {
     status: () => readStatus(backend),
     'console.diff': ({ before, after }) => diff(before, after),
+    'console.video': videoServer(() => backend),
     async 'log.tail'(request, onEvent) {
       (await replica.ask('replica.timeline', JSON.stringify(request))).reverse().forEach(onEvent);
       return {};

@@ -31,7 +31,8 @@ const { files } = await bundle('phone/main.js', COPIED.map((path) => `phone/${pa
 
 const hashes = [...files].map(([name, bytes]) => [name, createHash('sha256').update(bytes).digest('hex')]);
 const worker = readFileSync(here('../../../sdk/js/src/offline/worker.js'), 'utf8');
-files.set('worker.js', worker.replace('__FILES__', JSON.stringify(Object.fromEntries(hashes))));
+const videos = readFileSync(here('videos-worker.js'), 'utf8');
+files.set('worker.js', worker.replace('__FILES__', JSON.stringify(Object.fromEntries(hashes))) + videos);
 
 mkdirSync(outdir, { recursive: true });
 for (const [name, bytes] of files) {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// No inline or remote code, no remote content, no framing. Requiring Trusted Types while allowing
 /// no policy disables `innerHTML` and its relatives.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
-    img-src 'self' data:; media-src blob:; connect-src 'self'; base-uri 'none'; \
+    img-src 'self' data:; media-src 'self' blob:; connect-src 'self'; base-uri 'none'; \
     form-action 'none'; frame-ancestors 'none'; worker-src 'none'; \
     require-trusted-types-for 'script'; trusted-types 'none'";
 

@@ -25,6 +25,7 @@ mod subscription;
 mod transfers;
 mod tunnel;
 mod vault;
+mod videos;
 
 pub use backups::{BackupJob, BackupJobs, BackupKey, LocatePin};
 
@@ -61,6 +62,7 @@ struct Site {
     transfers: transfers::Transfers,
     restart: restart::Restart,
     tunnel: Arc<tunnel::Tunnel>,
+    videos: videos::Videos,
 }
 
 impl Site {
@@ -152,7 +154,8 @@ async fn listen(node: &Node) -> io::Result<SocketAddr> {
     let transfers = transfers::Transfers::new(std::path::absolute(transfers_dir(node))?);
     let restart = restart::Restart::new(dir, address, former);
     let tunnel = Arc::new(tunnel::Tunnel::new(restart.secret()));
-    let site = Arc::new(Site { node: node.clone(), address, transfers, restart, tunnel });
+    let videos = videos::Videos::default();
+    let site = Arc::new(Site { node: node.clone(), address, transfers, restart, tunnel, videos });
     for (listener, secret) in rebound {
         serve(node, listener, tunnel::former_port(Arc::clone(&site), &secret))?;
     }

@@ -42,6 +42,7 @@ const PIN_EXPORT: &str = "console.pin.export";
 const PIN_BUCKET: &str = "console.pin.bucket";
 const FOLDER_MODE: &str = "console.folder.mode";
 const FOLDER_EXPIRE: &str = "console.folder.expire";
+const VIDEO: &str = "console.video";
 const BACKUP_READ: &str = "console.backup.read";
 const BACKUP_CLOSE: &str = "console.backup.close";
 
@@ -66,7 +67,7 @@ impl Call {
     }
 }
 
-fn caller_for(site: &Site, identity: Option<String>) -> Result<Caller, ApiError> {
+pub(crate) fn caller_for(site: &Site, identity: Option<String>) -> Result<Caller, ApiError> {
     let mut headers = HeaderMap::new();
     if let Some(identity) = identity {
         let value = HeaderValue::try_from(identity);
@@ -87,7 +88,7 @@ pub(crate) fn names(site: &Site) -> Vec<&'static str> {
     let mut names: Vec<_> = policy::for_console().map(|(name, _)| name).collect();
     names.extend([DIFF, QR, STORAGE, WATCH, PING, LINK, FOLDER_PICK, FOLDER_ADD, SITE_PUBLISH]);
     names.extend([PIN_HISTORY, PIN_EXPORT, PIN_BUCKET, FOLDER_MODE, FOLDER_EXPIRE]);
-    names.extend([FOLDER_IS_VAULT, FOLDER_NOTES, LOGIN]);
+    names.extend([FOLDER_IS_VAULT, FOLDER_NOTES, LOGIN, VIDEO]);
     names.extend(remedies::names());
     if site.console().backups.get().is_some() {
         names.extend([BACKUP_READ, BACKUP_CLOSE]);
@@ -141,6 +142,9 @@ pub(crate) async fn call(
         (_, PIN_BUCKET) => {
             let body = pins::add_bucket(&request)?.to_string();
             Ok(answer(caller, PinAdd::NAME, body.into()).await)
+        }
+        (_, VIDEO) => {
+            Ok(success(name, json!({ "url": site.videos.open(caller, &request).await? })))
         }
         (_, FOLDER_MODE) => folders::set_mode(caller, &request).await,
         (_, FOLDER_EXPIRE) => Ok(answer(caller, FolderExpire::NAME, body).await),

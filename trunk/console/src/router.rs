@@ -1,6 +1,6 @@
 //! The console's routes.
 
-use crate::{Site, assets, guard, methods, platform, subscription, transfers, tunnel};
+use crate::{Site, assets, guard, methods, platform, subscription, transfers, tunnel, videos};
 use axum::Router;
 use axum::body::{Body, Bytes};
 use axum::extract::{ConnectInfo, Path, Request, State};
@@ -55,6 +55,7 @@ pub(crate) fn router(site: Arc<Site>) -> Router {
         .route_layer(from_fn_with_state(Arc::clone(&site), guard::owner_only))
         .route("/session", post(session))
         .route("/subscription", get(subscription::open))
+        .route("/videos/{secret}", get(video))
         .with_state(site)
         .merge(tunnel)
         .fallback_service(get(assets::serve))
@@ -133,6 +134,10 @@ async fn download(
     headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
     headers.insert(header::CONTENT_DISPOSITION, HeaderValue::from_static("attachment"));
     Ok(response.map(Body::new))
+}
+
+async fn video(State(site): Shared, Path(secret): Path<String>, headers: HeaderMap) -> Outcome {
+    Ok(videos::serve(&site, &secret, &headers)?)
 }
 
 async fn json_body(headers: &HeaderMap, body: Body, bytes_max: usize) -> Result<Bytes, ApiError> {

@@ -1,5 +1,7 @@
 // Lists, reads and writes the files of a synced folder.
 
+import { sha256 } from '@noble/hashes/sha2.js';
+import { bytesToHex } from '@noble/hashes/utils.js';
 import { CHUNK_BYTES, fromBase64 } from '../../../../sdk/js/src/attachments.js';
 import { base64 } from '../../../../sdk/js/src/values.js';
 import { hasCode } from '../model/error.js';
@@ -17,7 +19,7 @@ export interface FolderRef {
 }
 
 /** Browsers may fail to assemble a larger download. */
-const READ_BYTES_MAX = 2e9;
+export const READ_BYTES_MAX = 2e9;
 
 /** The most names that an upload tries. Phone cameras give every photo the same one. */
 const NAMES_MAX = 1000;
@@ -42,23 +44,47 @@ export function openFile(folder: FolderRef, entry: Entry, signal?: AbortSignal) 
   return folder.backend.offline?.through(contentKey(folder, entry), fetch) ?? fetch();
 }
 
-export async function fetchFile({ backend, id }: FolderRef, entry: Entry, signal?: AbortSignal) {
+export async function fetchFile(folder: FolderRef, entry: Entry, signal?: AbortSignal) {
   if (entry.bytes > READ_BYTES_MAX) {
     throw new Error(`This file is larger than ${size(READ_BYTES_MAX)}. Sync its folder to get it.`);
   }
   const chunks: Blob[] = [];
-  for (let offset: number | null | undefined = 0; typeof offset === 'number'; ) {
+  for (let offset: number | null | undefined = 0; typeof offset === 'number';) {
     signal?.throwIfAborted();
-    const chunk: Methods['files.read']['answer'] = await backend
-      .call('files.read', { folder: id, version: entry.version, offset }, { signal })
-      .catch((cause: unknown) => {
-        if (!backend.offline || !hasCode(cause, 'unavailable')) throw cause;
-        throw new Error('This file is not saved here, and no connected device has it.', { cause });
-      });
+    const chunk: Methods['files.read']['answer'] = await readChunk(
+      folder,
+      entry,
+      { offset },
+      signal,
+    );
     chunks.push(new Blob([fromBase64(chunk.data)]));
     offset = chunk.next;
   }
   return new Blob(chunks);
+}
+
+export function readChunk(
+  { backend, id }: FolderRef,
+  { version }: Entry,
+  range: { offset?: number; length?: number },
+  signal?: AbortSignal,
+) {
+  return backend
+    .call('files.read', { folder: id, version, ...range }, { signal })
+    .catch((cause: unknown) => {
+      if (!backend.offline || !hasCode(cause, 'unavailable')) throw cause;
+      throw new Error('This file is not saved here, and no connected device has it.', { cause });
+    });
+}
+
+/** The SHA-256 of a local file in hex, read one chunk at a time. */
+export async function hashOf(file: Blob, signal?: AbortSignal) {
+  const hash = sha256.create();
+  for (let offset = 0; offset < file.size; offset += CHUNK_BYTES) {
+    signal?.throwIfAborted();
+    hash.update(new Uint8Array(await file.slice(offset, offset + CHUNK_BYTES).arrayBuffer()));
+  }
+  return bytesToHex(hash.digest());
 }
 
 interface Upload {
@@ -66,12 +92,14 @@ interface Upload {
   file: File;
   /** The version to replace. Without it, a taken name gets a number. */
   base?: string;
+  /** The last number that each path got. Uploads of many files with one name share it. */
+  numbers?: Map<string, number>;
   signal?: AbortSignal;
   onProgress?(bytes: number): void;
 }
 
 export async function uploadFile({ backend, id: folder }: FolderRef, upload: Upload) {
-  const { path, file, base, signal, onProgress } = upload;
+  const { path, file, base, numbers, signal, onProgress } = upload;
   const parts: string[] = [];
   const nextChunk = async () => {
     signal?.throwIfAborted();
@@ -83,12 +111,14 @@ export async function uploadFile({ backend, id: folder }: FolderRef, upload: Upl
     parts.push((await backend.call('files.upload', { folder, data: await nextChunk() })).part);
   }
   const request = { folder, base, parts, data: await nextChunk(), mtime_ms: file.lastModified };
-  for (let number = 1; ; number += 1) {
+  const first = numbers?.get(path) ?? 1;
+  for (let number = first; ; number += 1) {
     signal?.throwIfAborted();
+    numbers?.set(path, number);
     try {
       return await backend.call('files.put', { ...request, path: numbered(path, number) });
     } catch (error) {
-      if (base || number === NAMES_MAX || !hasCode(error, 'already-exists')) throw error;
+      if (base || number === first + NAMES_MAX || !hasCode(error, 'already-exists')) throw error;
     }
   }
 }

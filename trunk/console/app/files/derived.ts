@@ -51,7 +51,8 @@ const ORIGINS = ['metadata', 'name', 'mtime'] as const;
 const matching = (value: unknown, pattern: RegExp) =>
   typeof value === 'string' && pattern.test(value) ? value : undefined;
 
-const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
+const isCount = (value: unknown): value is number =>
+  Number.isSafeInteger(value) && Number(value) >= 0;
 const countOf = (value: unknown) => (isCount(value) ? value : undefined);
 
 const sliceOf = (value: unknown) =>
@@ -127,7 +128,9 @@ export async function findDerived(folders: FolderRef[], hashes: Iterable<string>
   for (const folder of folders) {
     await inBatches(wanted, async (batch) => {
       const value = batch.map((hash) => hash.slice(0, HASH_DIGITS));
-      const selection: Selection = { where: [{ field: 'hashes', op: 'array-contains-any', value }] };
+      const selection: Selection = {
+        where: [{ field: 'hashes', op: 'array-contains-any', value }],
+      };
       const packs = await queryFolder(folder, 'derived', selection);
       for (const entry of packs.flatMap((pack) => entriesOf(folder, pack))) {
         const known = best.get(entry.sha256);

@@ -2,9 +2,11 @@
 
 import { Icon } from '../components/blocks.tsx';
 import { useLoad } from '../hooks/load.ts';
+import { useAbortable, usePod } from '../hooks/pod.ts';
 import { baseName, dateTime, size } from '../model/format.js';
 import { useVisible } from '../records/parts.tsx';
 import type { Entry } from './contents.ts';
+import { derivedOf } from './derived.ts';
 import { type Folder, folderLink } from './folder.ts';
 import { hasThumbnail, thumbnail } from './thumbnails.ts';
 
@@ -38,9 +40,16 @@ export function EntryLink({ folder, entry, isGrid }: Props & { isGrid: boolean }
 /** Holds its picture only near the screen. If that fails, the preview names the cause. */
 function Thumbnail({ folder, entry }: Props) {
   const [ref, visible] = useVisible<HTMLSpanElement>();
-  const { value } = useLoad(
-    async (signal) => (visible ? thumbnail(folder, entry, signal) : ''),
-    [visible, entry.sha256],
+  const load = async (signal: AbortSignal) => {
+    if (!visible) return '';
+    return thumbnail({ folder, entry, derived: await derivedOf(folder, entry.sha256) }, signal);
+  };
+  const { value, reload } = useLoad(load, [visible, entry.sha256]);
+  const { monitor } = usePod();
+  // A pod may still derive the picture.
+  useAbortable(
+    (signal) => void (visible && !value && monitor.on('data', signal, reload)),
+    [reload, value],
   );
   return (
     <span ref={ref} class="tile file-thumbnail">

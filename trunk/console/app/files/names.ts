@@ -4,16 +4,20 @@ export type Media = { kind: 'image' | 'video' | 'audio'; type: string };
 
 const TYPES = new Map(
   Object.entries({
-    'image/jpeg': 'jpg jpeg',
+    'image/jpeg': 'jpg jpeg jpe',
     'image/png': 'png',
     'image/gif': 'gif',
     'image/webp': 'webp',
     'image/avif': 'avif',
     'image/heic': 'heic heif',
     'image/bmp': 'bmp',
+    'image/tiff': 'tif tiff',
     'image/svg+xml': 'svg',
-    'video/mp4': 'mp4 m4v mov',
-    'video/webm': 'webm',
+    'video/mp4': 'mp4 m4v mov 3gp',
+    'video/webm': 'webm mkv',
+    'video/mpeg': 'mpg mpeg mts m2ts',
+    'video/x-msvideo': 'avi',
+    'video/x-ms-wmv': 'wmv',
     'audio/mpeg': 'mp3',
     'audio/mp4': 'm4a',
     'audio/ogg': 'ogg opus',
@@ -28,6 +32,10 @@ export function mediaOf(path: string): Media | undefined {
   const type = TYPES.get(extension(path).toLowerCase());
   return type ? { kind: type.split('/')[0] as Media['kind'], type } : undefined;
 }
+
+/** Whether few browsers can decode a picture, so that its preview is shown instead. */
+export const needsPreview = (path: string) =>
+  /^image\/(heic|tiff)$/.test(mediaOf(path)?.type ?? '');
 
 export const joinPath = (...parts: string[]) => parts.filter(Boolean).join('/');
 

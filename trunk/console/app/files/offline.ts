@@ -7,8 +7,8 @@ import { inSpace } from '../model/spaces.js';
 import { fieldsOf } from '../model/values.js';
 import type { Backend, Context } from '../types.js';
 import { BlobCache, totalBytes } from './blob-cache.ts';
+import { thumbnailCache } from './cache-slot.ts';
 import { type FolderRef, contentKey, fetchFile, listEntries } from './contents.ts';
-import { thumbnailCache } from './thumbnails.ts';
 
 export const OFFLINE_BYTES_MAX = 500e6;
 

@@ -70,7 +70,8 @@ export function versionOf({ path: id, fields }: Api['Document']): Version | unde
   const { v, kind, until, file, path, sha256, size, mtime, from, device } = fieldsOf(fields);
   if (v !== 1 || kind !== 'file' || until !== IS_CURRENT.value) return undefined;
   if (typeof file !== 'string' || !/^[0-9a-f]{32}$/.test(file)) return undefined;
-  if (typeof path !== 'string' || path.split('/').some((it) => /^\.{0,2}$/.test(it))) return undefined;
+  if (typeof path !== 'string' || path.split('/').some((it) => /^\.{0,2}$/.test(it)))
+    return undefined;
   if (typeof sha256 !== 'string' || typeof size !== 'number') return undefined;
   return {
     ...{ kind, file, path, sha256, version: baseName(id), bytes: size },

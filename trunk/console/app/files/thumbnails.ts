@@ -1,13 +1,10 @@
-// Makes thumbnails in the browser, and caches them there.
-//
-// Another program can later serve the console's origin and read its storage. Each thumbnail is
-// therefore encrypted with a key derived from the hash of its picture.
+// Thumbnails and previews: those that a pod derived, or else made in the browser and cached there.
 
 import { fromBase64 } from '../../../../sdk/js/src/attachments.js';
-import { base64 } from '../../../../sdk/js/src/values.js';
 import { dataUrl } from '../ui/files.js';
-import { BlobCache } from './blob-cache.ts';
+import { cacheSlot } from './cache-slot.ts';
 import { type Entry, type FolderRef, contentKey, fetchFile } from './contents.ts';
+import { type Derived, readResult } from './derived.ts';
 import { mediaOf } from './names.ts';
 
 export const PICTURE_BYTES_MAX = 50e6;
@@ -16,23 +13,44 @@ export const PICTURE_BYTES_MAX = 50e6;
 const SVG_BYTES_MAX = 200e3;
 const SVG = 'image/svg+xml';
 const SIDE_PIXELS = 320;
-const NONCE_BYTES = 12;
-
-export const thumbnailCache = new BlobCache('rhizome-thumbnails', 50e6);
 
 /** A decoded photo takes about 50 MB, so two are made at a time. */
 const queues: Promise<unknown>[] = [Promise.resolve(), Promise.resolve()];
 
 export function hasThumbnail({ kind, path, bytes }: Entry) {
   const media = kind === 'file' ? mediaOf(path) : undefined;
-  const bytesMax = media?.type === SVG ? SVG_BYTES_MAX : PICTURE_BYTES_MAX;
-  return media?.kind === 'image' && bytes <= bytesMax;
+  return media?.type === SVG ? bytes <= SVG_BYTES_MAX : Boolean(media && media.kind !== 'audio');
 }
 
-/** A data URL, or an empty string if the browser cannot decode the picture. */
-export async function thumbnail(folder: FolderRef, entry: Entry, signal: AbortSignal) {
+/** A derived picture as a data URL, or an empty string if there is none. */
+export async function derivedPicture(derived: Derived | undefined, name: 'thumbnail' | 'preview') {
+  const bytes = derived && (await readResult(derived, name));
+  return bytes ? dataUrl(bytes, 'image/jpeg') : '';
+}
+
+/** A data URL, or an empty string if neither a pod nor this browser can decode the file. */
+export async function thumbnail(
+  { folder, entry, derived }: { folder: FolderRef; entry: Entry; derived?: Derived },
+  signal: AbortSignal,
+) {
+  if (derived && derived.state !== 'missing-program') {
+    return derivedPicture(derived, 'thumbnail').catch(async (error: unknown) => {
+      // This browser may have made one before a pod did.
+      const own = await (await slotOf(folder, entry)).read().catch(console.warn);
+      if (!own?.byteLength) throw error;
+      return dataUrl(own, 'image/jpeg');
+    });
+  }
+  const isPicture = mediaOf(entry.path)?.kind === 'image' && entry.bytes <= PICTURE_BYTES_MAX;
+  return isPicture ? ownThumbnail(folder, entry, signal) : '';
+}
+
+const slotOf = (folder: FolderRef, entry: Entry) =>
+  cacheSlot(`thumbnail 1 ${contentKey(folder, entry)}`);
+
+async function ownThumbnail(folder: FolderRef, entry: Entry, signal: AbortSignal) {
   const [key, isSvg] = [contentKey(folder, entry), mediaOf(entry.path)?.type === SVG];
-  const slot = await cacheSlot(key);
+  const slot = await slotOf(folder, entry);
   const make = async () => {
     signal.throwIfAborted();
     const saved = await folder.backend.offline?.saved(key);
@@ -68,26 +86,4 @@ async function shrink(picture: Blob) {
   bitmap.close();
   // The asynchronous encoders wait for idle time, which can stall the queue for seconds.
   return new Blob([fromBase64(canvas.toDataURL('image/jpeg', 0.75).split(',')[1])]);
-}
-
-async function cacheSlot(content: string) {
-  const { subtle } = crypto;
-  const digest = await subtle.digest('SHA-512', new TextEncoder().encode(`thumbnail 1 ${content}`));
-  const [id, name] = [base64(new Uint8Array(digest, 32)), 'AES-GCM'];
-  const key = await subtle.importKey('raw', digest.slice(0, 32), name, false, [
-    'encrypt',
-    'decrypt',
-  ]);
-  return {
-    async read() {
-      const stored = await (await thumbnailCache.get(id))?.arrayBuffer();
-      if (!stored) return undefined;
-      const iv = stored.slice(0, NONCE_BYTES);
-      return subtle.decrypt({ name, iv }, key, stored.slice(NONCE_BYTES));
-    },
-    async write(bytes: ArrayBuffer) {
-      const iv = crypto.getRandomValues(new Uint8Array(NONCE_BYTES));
-      await thumbnailCache.put(id, new Blob([iv, await subtle.encrypt({ name, iv }, key, bytes)]));
-    },
-  };
 }

@@ -6,6 +6,7 @@ import { Button, Form } from '../components/controls.tsx';
 import { openDialog } from '../components/dialog.tsx';
 import { useLoad } from '../hooks/load.ts';
 import { useAbortable, usePod } from '../hooks/pod.ts';
+import { hasCode } from '../model/error.js';
 import { baseName, count } from '../model/format.js';
 import { Input, Select } from '../records/editor.tsx';
 import { fromPlaces } from '../share/places.ts';
@@ -13,7 +14,7 @@ import type { Context } from '../types.js';
 import { showError } from '../ui/controls.js';
 import { toast } from '../ui/dialog.js';
 import { type Picked, droppedFiles } from '../ui/files.js';
-import { type FolderRef, uploadFile } from './contents.ts';
+import { type Entry, type FolderRef, hashOf, uploadFile } from './contents.ts';
 import { type Folder, folderLink, foldersIn } from './folder.ts';
 import { joinPath, mediaOf } from './names.ts';
 
@@ -70,12 +71,31 @@ function Destination({ folders, picked, close }: DestinationProps) {
   );
 }
 
-type Job = { folder: FolderRef; files: Picked[]; isRunning: boolean };
+export interface UploadOptions {
+  /** Whether the file's contents are stored already. By default, only its own path counts. */
+  isStored?(file: File, signal: AbortSignal): Promise<boolean>;
+  onUploaded?(entry: Entry): Promise<unknown>;
+  /** Whether the user does not care which name a file gets. */
+  ignoresNames?: boolean;
+}
 
-export function upload(context: Context, folder: FolderRef, directory: string, picked: Picked[]) {
+type Job = { folder: FolderRef; files: Picked[]; options: UploadOptions; isRunning: boolean };
+
+let running = 0;
+
+/** Each upload ends with a refresh, so that screens may skip costly reloads until then. */
+export const isUploading = () => running > 0;
+
+export function upload(
+  context: Context,
+  folder: FolderRef,
+  directory: string,
+  picked: Picked[],
+  options: UploadOptions = {},
+) {
   if (picked.length === 0) return;
   const files = picked.map((it) => ({ ...it, path: joinPath(directory, it.path).normalize() }));
-  const job = { folder, files, isRunning: true };
+  const job = { folder, files, options, isRunning: true };
   openDialog(context, 'Upload', (close) => <Progress job={job} close={close} />, {
     hasEdits: () => job.isRunning,
   });
@@ -86,10 +106,11 @@ function Progress({ job, close }: { job: Job; close: () => void }) {
   const [done, setDone] = useState(0);
   const total = job.files.length;
   const { value: report } = useLoad(async (signal) => {
-    const result = await uploadAll(job, signal, setDone);
+    running += 1;
+    const result = await uploadAll(job, signal, setDone).finally(() => (running -= 1));
     job.isRunning = false;
     await context.monitor.refresh();
-    if (result.remarks.length > 0 || signal.aborted) return result;
+    if (result.remarks.length + result.skipped > 0 || signal.aborted) return result;
     close();
     toast(`Uploaded ${count(total, 'file')}`);
     return undefined;
@@ -103,15 +124,16 @@ function Progress({ job, close }: { job: Job; close: () => void }) {
       </div>
     );
   }
-  const { failed, remarks } = report;
+  const { failed, remarks, skipped } = report;
   const retry = () => {
     close();
-    upload(context, job.folder, '', failed);
+    upload(context, job.folder, '', failed, job.options);
   };
   return (
     <>
       <Notice tone={failed.length > 0 ? 'bad' : 'good'}>
-        {`Uploaded ${total - failed.length} of ${count(total, 'file')}.`}
+        {`Uploaded ${total - failed.length - skipped} of ${count(total, 'file')}.`}
+        {skipped > 0 && ` Skipped ${count(skipped, 'file')} that you already have.`}
       </Notice>
       <ul>
         {remarks.map((text, index) => (
@@ -127,18 +149,37 @@ function Progress({ job, close }: { job: Job; close: () => void }) {
 }
 
 /** One file's failure does not stop the others. */
-async function uploadAll({ folder, files }: Job, signal: AbortSignal, show: (at: number) => void) {
-  const failed: Picked[] = [];
-  const remarks: string[] = [];
+async function uploadAll(job: Job, signal: AbortSignal, show: (at: number) => void) {
+  const { folder, files, options } = job;
+  const report = { failed: [] as Picked[], remarks: [] as string[], skipped: 0 };
+  const numbers = new Map<string, number>();
   for (const [index, { path, file }] of files.entries()) {
     const onProgress = (bytes: number) => show(index + bytes / Math.max(file.size, 1));
     try {
-      const saved = (await uploadFile(folder, { path, file, signal, onProgress })).path;
-      if (saved !== path) remarks.push(`${path} exists, so yours is named ${baseName(saved)}.`);
+      signal.throwIfAborted();
+      onProgress(0);
+      if (await (options.isStored?.(file, signal) ?? isAtPath(folder, { path, file }, signal))) {
+        report.skipped += 1;
+        continue;
+      }
+      const saved = await uploadFile(folder, { path, file, numbers, signal, onProgress });
+      await options.onUploaded?.(saved);
+      if (saved.path === path || options.ignoresNames) continue;
+      report.remarks.push(`${path} exists, so yours is named ${baseName(saved.path)}.`);
     } catch (error) {
-      failed.push({ path, file });
-      remarks.push(`${path}: ${error instanceof Error ? error.message : error}`);
+      report.failed.push({ path, file });
+      report.remarks.push(`${path}: ${error instanceof Error ? error.message : error}`);
     }
   }
-  return { failed, remarks };
+  return report;
+}
+
+async function isAtPath({ backend, id }: FolderRef, { path, file }: Picked, signal: AbortSignal) {
+  try {
+    const { kind, bytes, sha256 } = await backend.call('files.stat', { folder: id, path });
+    return kind === 'file' && bytes === file.size && sha256 === (await hashOf(file, signal));
+  } catch (error) {
+    if (hasCode(error, 'not-found')) return false;
+    throw error;
+  }
 }

@@ -6,10 +6,12 @@ import { useLoad } from '../hooks/load.ts';
 import { baseName, size } from '../model/format.js';
 import { dataUrl } from '../ui/files.js';
 import { type Entry, type FolderRef, openFile } from './contents.ts';
-import { type Media, extension, mediaOf } from './names.ts';
-import { PICTURE_BYTES_MAX } from './thumbnails.ts';
+import { derivedOf } from './derived.ts';
+import { type Media, extension, mediaOf, needsPreview } from './names.ts';
+import { PICTURE_BYTES_MAX, derivedPicture } from './thumbnails.ts';
+import { Video } from './video.tsx';
 
-const BYTES_MAX = { image: PICTURE_BYTES_MAX, video: 200e6, audio: 200e6, text: 1e6 };
+const BYTES_MAX = { image: PICTURE_BYTES_MAX, audio: 200e6, text: 1e6 };
 
 /** `source` is an address, the text, or the reason why there is no preview. */
 type Shown = { kind: Media['kind'] | 'text' | 'none'; source: string };
@@ -24,7 +26,7 @@ export function Viewer({ folder, entry }: { folder: FolderRef; entry: Entry }) {
       return <Empty icon="notes" title="No preview" detail={`${cause} Download it to open it.`} />;
     }
     if (kind === 'image') return <img {...media} alt={baseName(entry.path)} draggable={false} />;
-    if (kind === 'video') return <video {...media} controls playsinline />;
+    if (kind === 'video') return <Video folder={folder} entry={entry} />;
     return kind === 'audio' ? <audio {...media} controls /> : <pre tabindex={0}>{source}</pre>;
   };
   return (
@@ -38,6 +40,11 @@ async function load(folder: FolderRef, entry: Entry, signal: AbortSignal): Promi
   const none = (source: string): Shown => ({ kind: 'none', source });
   const { kind, type } = mediaOf(entry.path) ?? ({ kind: 'text', type: '' } as const);
   if (extension(entry.path).toLowerCase() === 'pdf') return none('Rhizome cannot show PDF files.');
+  if (kind === 'video') return { kind, source: '' };
+  if (kind === 'image' && (needsPreview(entry.path) || entry.bytes > BYTES_MAX.image)) {
+    const source = await derivedPicture(await derivedOf(folder, entry.sha256), 'preview');
+    if (source) return { kind, source };
+  }
   if (entry.bytes > BYTES_MAX[kind]) {
     return none(`Files of this type have no preview above ${size(BYTES_MAX[kind])}.`);
   }
@@ -48,7 +55,7 @@ async function load(folder: FolderRef, entry: Entry, signal: AbortSignal): Promi
     return source.includes('\0') ? none('Rhizome cannot show this format.') : { kind, source };
   }
   signal.throwIfAborted();
-  // A blob URL has the console's origin, but its audio or video type keeps it from being a page.
+  // A blob URL has the console's origin, but its audio type keeps it from being a page.
   const source = URL.createObjectURL(new Blob([contents], { type }));
   signal.addEventListener('abort', () => URL.revokeObjectURL(source));
   return { kind, source };
