@@ -10,7 +10,8 @@ use std::path::Path;
 const FOLDER: &str = "trunk/cli/test/household";
 
 /// The scripts of the default run. Nightly runs have all.
-const SCRIPTS: [&str; 17] = [
+const SCRIPTS: [&str; 18] = [
+    "albums",
     "corrupt-only-copy",
     "delete-calendar",
     "evicted-backup",

@@ -85,6 +85,18 @@ async function readRecords(pod) {
   return tree;
 }
 
+/** The albums that a pod has in the identity or space of an area. */
+export async function readAlbums(pod, area) {
+  const request = { collection: 'photo-albums', ...(AREAS[area].isShared && { space: SPACE }) };
+  return (await pod.ask('data.query', request)).documents;
+}
+
+/** The sorted hashes of the photos that documents list for the album with this title. */
+export function albumIn(documents, title) {
+  const albums = documents.filter(({ path, fields }) => path.startsWith('photo-albums/') && fields.title === title);
+  return albums.flatMap(({ fields }) => Object.values(fields.photos)).map(({ sha256 }) => sha256).sort();
+}
+
 export const readArea = async (pod, area) =>
   isFolder(area) ? readFolder(pod, area) : readRecords(pod);
 

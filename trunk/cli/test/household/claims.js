@@ -2,7 +2,9 @@
 
 import { basename } from 'node:path';
 import { until } from '../../../console/test/pod.js';
-import { AREAS, directory, isFolder, readArea, readDirectory, readFolder } from './areas.js';
+import {
+  AREAS, albumIn, directory, isFolder, readAlbums, readArea, readDirectory, readFolder,
+} from './areas.js';
 import { pathsOf, verdict } from './status.js';
 
 export class Violation extends Error {
@@ -34,6 +36,8 @@ export const CLAIMS = {
   renamed: { says: 'a new name reaches every computer', check: notRenamed, isEventual: true },
   stays: { says: 'a deleted folder leaves the lists, and no file leaves a disk', check: notKept },
   trashed: { says: 'deleting a calendar loses no event', check: notServed, isEventual: true },
+  albums: { says: 'an album has what its people put in it', check: wrongAlbums, isEventual: true },
+  archived: { says: 'a complete copy has the albums of its pod', check: albumsOmitted },
   newest: { says: 'no older text displaces a newer one', check: onEachArea('displaced') },
   deleted: { says: 'deleted and replaced text stays gone', check: onEachArea('returned') },
   complete: { says: 'a backup, pin or export that exits with 0 has everything', check: omitted },
@@ -143,6 +147,23 @@ async function notKept(_, { area, trees }) {
 async function notServed(_, { pods, titles, expected }) {
   const served = await Promise.all(pods.map(async (pod) => `${pod.role} serves ${await titles(pod)}`));
   return served.filter((it, at) => it !== `${pods[at].role} serves ${expected}`);
+}
+
+async function wrongAlbums(world, { expected }) {
+  const problems = [];
+  for (const { title, area, hashes } of expected) {
+    for (const pod of world.holdersOf(area)) {
+      const found = albumIn(await readAlbums(pod, area), title);
+      if (`${found}` !== `${hashes.toSorted()}`) problems.push(`${pod.role}: ${title} has [${found}]`);
+    }
+  }
+  return problems;
+}
+
+/** `documents` are those of the copy. */
+function albumsOmitted(_, { albums, documents }) {
+  const isOmitted = ({ title, hashes }) => `${albumIn(documents, title)}` !== `${hashes.toSorted()}`;
+  return albums.filter(isOmitted).map(({ title }) => `it lacks photos of ${title}`);
 }
 
 /** The pod that saved a file reports it. */

@@ -1,10 +1,12 @@
 // Makes a backup, pin or export, restores it alone, and compares it with the pod's directories.
 
 import assert from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { folderWith } from '../../../console/test/pod.js';
-import { AREAS, RECORDS, SPACE, isFolder, readArea, readDirectory } from './areas.js';
+import {
+  AREAS, RECORDS, SPACE, albumIn, isFolder, readAlbums, readArea, readDirectory,
+} from './areas.js';
 import { verify } from './claims.js';
 import { PARTIAL, attempt, run } from './commands.js';
 import { isConflictCopy, search } from './oracle.js';
@@ -36,6 +38,7 @@ export async function copy(world, pod, kind) {
   // Only the owner's backups include a space.
   const isCovered = (area) => kind === 'export' || pod.person === 'Ana' || !AREAS[area].isShared;
   const before = await liveFiles(world, pod, pod.areas.filter(isCovered));
+  const albums = await albumsOf(world, pod, pod.areas.filter(isCovered));
   const [result, path] = await KINDS[kind](pod);
   if (!hasResult(result)) return `refused with ${result.code}`;
   // A folder that waits for newer contents has outdated files, which a copy need not have.
@@ -50,6 +53,9 @@ export async function copy(world, pod, kind) {
   await verify(world, 'local', { files: files.filter(({ area }) => idle.includes(area)), found });
   const claim = result.code === 0 ? 'complete' : 'partial';
   await verify(world, claim, { pod, files, found, output: result.output });
+  if (result.code === 0 && albums.length > 0) {
+    await verify(world, 'archived', { albums, documents: documentsOfExport(exported) });
+  }
   if (kind === 'pin' && result.code === 0) await extract(world, pod, path, files);
   return `exit ${result.code}, ${files.length} files compared`;
 }
@@ -72,6 +78,22 @@ export async function audit(world) {
     places.push([pod.person, path], [pod.person, pod.home]);
   }
   await verify(world, 'private', { places });
+}
+
+/** The albums that a pod has. One that was put back may still lack some. */
+async function albumsOf(world, pod, areas) {
+  const albums = [];
+  for (const album of world.albums.filter(({ area }) => areas.includes(area))) {
+    const found = albumIn(await readAlbums(pod, album.area), album.title);
+    if (`${found}` === `${album.hashes.toSorted()}`) albums.push(album);
+  }
+  return albums;
+}
+
+function documentsOfExport(root) {
+  const paths = ['', `spaces/${SPACE}`].map((it) => join(root, it, 'documents.jsonl')).filter(existsSync);
+  const lines = paths.flatMap((path) => readFileSync(path, 'utf8').split('\n'));
+  return lines.filter(Boolean).map((line) => JSON.parse(line));
 }
 
 async function liveFiles({ oracle }, pod, areas) {

@@ -80,6 +80,7 @@ export async function heal(world, claim = world.atRisk.length > 0 ? 'named' : 'c
   }
   // The trees can also be equal before the last changes have been exchanged.
   await verify(world, 'converged', { advance });
+  if (world.albums.length > 0) await verify(world, 'albums', { expected: world.albums });
   const trees = new Map();
   for (const area of Object.keys(AREAS)) {
     trees.set(area, await readArea(world.holdersOf(area)[0], area));

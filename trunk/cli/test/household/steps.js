@@ -6,6 +6,7 @@
 
 import { rmSync } from 'node:fs';
 import { TIMEOUT_MS } from '../../../console/test/pod.js';
+import { album, takeout } from './albums.js';
 import { AREAS, SPACE, choose, directory, isSelected, readArea, readDirectory } from './areas.js';
 import { deleteCalendar } from './calendars.js';
 import { verify } from './claims.js';
@@ -31,6 +32,8 @@ export const STEPS = {
   renameFolder: { weight: 1, args: ['pod', 'folder'], run: renameFolder },
   deleteFolder: { weight: 1, args: ['pod', 'folder'], run: deleteFolder },
   deleteCalendar: { weight: 1, args: ['ana'], run: deleteCalendar },
+  album: { weight: 1, args: ['ana'], run: album },
+  takeout: { weight: 1, args: ['ana'], run: takeout },
   attach: { weight: 1, args: ['ana'], run: attachOne },
   delete: { weight: 3, args: FILE, worksOffline: true, run: deleteOne },
   undelete: { weight: 2, args: FILE, run: undelete },

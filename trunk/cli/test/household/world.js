@@ -33,6 +33,11 @@ export class World {
   recordValues = new Map();
   /** The copies of pods' folders that can be put back, by pod. */
   podCopies = new Map();
+  /**
+   * The albums that every holder of their area must have.
+   * @type {{ title: string, area: string, hashes: string[] }[]}
+   */
+  albums = [];
   isQuotaTight = false;
   wasQuotaTight = false;
   /** Whether a fault has destroyed stored data. */

@@ -27,9 +27,11 @@ pub enum Row {
     EvictedFile,
     /// An album and a caption from a Takeout, whose photo is in the folder of [`Row::File`].
     Album,
+    /// The same in a space, with the photo in the folder of [`Row::SpaceFile`].
+    SpaceAlbum,
 }
 
-pub const ROWS: [Row; 16] = [
+pub const ROWS: [Row; 17] = [
     Row::Document,
     Row::Attachment,
     Row::Groupware,
@@ -45,6 +47,7 @@ pub const ROWS: [Row; 16] = [
     Row::File,
     Row::SpaceFile,
     Row::Album,
+    Row::SpaceAlbum,
     Row::EvictedFile,
 ];
 
@@ -71,7 +74,9 @@ impl Row {
             Self::Document | Self::Attachment | Self::Groupware | Self::DeletedDocument => {
                 ("identity", "Ana")
             }
-            Self::OwnedSpace | Self::WriteRules | Self::SpaceAttachment => ("space", "Trip"),
+            Self::OwnedSpace | Self::WriteRules | Self::SpaceAttachment | Self::SpaceAlbum => {
+                ("space", "Trip")
+            }
             Self::LocalSpace => ("space", "Diary"),
             Self::JoinedSpace => ("space", "Club"),
             Self::BoundDocument => ("space", "Family"),
@@ -142,13 +147,8 @@ impl Row {
                 "data set profile/me locked=true {SOCIAL}\ndata set posts/1 text=Hi v=new {SOCIAL}"
             ),
             Self::File => sync("Papers", ""),
-            Self::Album => {
-                let sidecar = br#"{"description":"Tea","photoTakenTime":{"timestamp":"1"}}"#;
-                let files: [(&str, &[u8]); 2] = [("a.jpg", b"photo"), ("a.jpg.json", sidecar)];
-                folder(scene, "Takeout/Google Photos/Trip", &files);
-                let takeout = scene.path("Takeout");
-                format!("import takeout {takeout} --photos-folder Papers\nfolder wait Papers")
-            }
+            Self::Album => takeout(scene, "Papers", ""),
+            Self::SpaceAlbum => takeout(scene, "Photos", " --space Trip"),
             Self::SpaceFile => sync("Photos", " --space Trip"),
             Self::EvictedFile => {
                 let dir = folder(scene, name, &[("film", &film())]);
@@ -178,14 +178,18 @@ impl Row {
             let files = crate::support::folder::files(to.path());
             files.values().any(|bytes| bytes == contents).then_some(()).ok_or(saved.to_string())
         };
+        let album = |flags: &str| {
+            for (collection, text) in [("albums", "1970/01/a.jpg"), ("details", "Tea")] {
+                let found = command(&format!("data query photo-{collection}{flags}"))?.to_string();
+                found.contains(text).then_some(()).ok_or(found)?;
+            }
+            Ok::<(), String>(())
+        };
         match self {
             Self::File => file("Papers", &SCAN),
-            Self::Album => {
-                for (collection, text) in [("albums", "1970/01/a.jpg"), ("details", "Tea")] {
-                    let found = command(&format!("data query photo-{collection}"))?.to_string();
-                    found.contains(text).then_some(()).ok_or(found)?;
-                }
-                file("Papers", b"photo")
+            Self::Album => album("").and_then(|()| file("Papers", b"photo")),
+            Self::SpaceAlbum => {
+                album(" --space Trip").and_then(|()| file("Photos --space Trip", b"photo"))
             }
             Self::EvictedFile => file("Archive", &film()),
             Self::SpaceFile => file("Photos --space Trip", &SCAN),
@@ -229,10 +233,20 @@ impl Row {
             | Self::SocialPost
             | Self::File
             | Self::Album
+            | Self::SpaceAlbum
             | Self::EvictedFile
             | Self::SpaceFile => None,
         }
     }
+}
+
+/// The commands that import an album into a synced folder.
+fn takeout(scene: &Scene, name: &str, flags: &str) -> String {
+    let sidecar = br#"{"description":"Tea","photoTakenTime":{"timestamp":"1"}}"#;
+    let files: [(&str, &[u8]); 2] = [("a.jpg", b"photo"), ("a.jpg.json", sidecar)];
+    folder(scene, "Takeout/Google Photos/Trip", &files);
+    let takeout = scene.path("Takeout");
+    format!("import takeout {takeout} --photos-folder {name}{flags}\nfolder wait {name}")
 }
 
 fn film() -> Vec<u8> {
