@@ -6,6 +6,7 @@ import { Conflicts } from './conflicts/screen.tsx';
 import { Contacts } from './contacts/screen.tsx';
 import { Files } from './files/screen.tsx';
 import { Notes } from './notes/screen.tsx';
+import { Photos } from './photos/screen.tsx';
 import { spaces } from './screens/spaces.js';
 import { Search } from './search/screen.tsx';
 import { ConflictCount } from './shell/navigation.tsx';
@@ -16,6 +17,7 @@ export const CONTENT_SCREENS: Screen[] = [
   { id: 'search', title: 'Search', component: Search, needs: 'data.search' },
   { id: 'notes', title: 'Notes', component: Notes, needs: 'text.edit' },
   { id: 'files', title: 'Files', component: Files, needs: 'files.list' },
+  { id: 'photos', title: 'Photos', component: Photos, needs: 'files.list' },
   { id: 'contacts', title: 'Contacts', component: Contacts, needs: 'data.save' },
   { id: 'calendar', title: 'Calendar', component: Calendar, needs: 'data.save' },
   { id: 'bookmarks', title: 'Bookmarks', component: Bookmarks, needs: 'data.save' },
@@ -31,4 +33,4 @@ export const CONTENT_SCREENS: Screen[] = [
 ];
 
 /** The screens in the tab bar of a narrow window. */
-export const TABS = ['home', 'search', 'notes', 'files'];
+export const TABS = ['home', 'search', 'notes', 'files', 'photos'];

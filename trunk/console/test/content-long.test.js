@@ -10,7 +10,7 @@ import { Pod, folderWith, until } from './pod.js';
 const skip = skipBrowser || (!process.env.RHIZOME_LONG && 'set RHIZOME_LONG=1');
 const PHOTOS = 1000;
 
-const open = (tab, name) => tab.root.getByRole('link', { name }).first().click();
+const open = (tab, name) => tab.root.getByRole('main').getByRole('link', { name }).first().click();
 const closed = (tab) => tab.page.locator('dialog').first().waitFor({ state: 'detached' });
 
 test('content at scale and in a space', { skip }, async (t) => {

@@ -3,10 +3,11 @@
 // With 0 runs, it measures only memory. The phone then also lists FILES, and uploads 3 MB UPLOADS times.
 
 import { randomBytes } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Tab } from './browser.js';
 import { buildApp, startHost } from './host.js';
+import { indexFileBytes, newRenderer, printMemory, recordFrames, timeLoad } from './measure.js';
 import { launchFor, linkByQrCode, newPhone } from './phone.js';
 import { Pod, folderWith, until } from './pod.js';
 
@@ -73,26 +74,6 @@ async function compareScreens(pods) {
   for (const { page } of tabs) await page.context().close();
 }
 
-/** Runs in the page from its start, so that the driver's latency is not measured. */
-function recordFrames(screens) {
-  const shownMs = (globalThis.shownMs = {});
-  requestAnimationFrame(function check() {
-    for (const [, selector] of screens) {
-      if (document.querySelector(selector)) shownMs[selector] ??= performance.now();
-    }
-    requestAnimationFrame(check);
-  });
-}
-
-/** Milliseconds from the start of a page load to the first frame with `selector`. */
-async function timeLoad({ page, origin }, [route, selector]) {
-  await page.goto(`${origin}/${route}`, { waitUntil: 'commit' });
-  const shown = (wanted) => globalThis.shownMs?.[wanted];
-  const ms = await (await page.waitForFunction(shown, selector)).jsonValue();
-  await page.goto('about:blank');
-  return ms;
-}
-
 async function measurePhone(pod) {
   if (FILES + UPLOADS > 0) await addFiles(pod);
   await pod.run('peer', 'add', host.invitation);
@@ -104,14 +85,7 @@ async function measurePhone(pod) {
   await until('the index is saved', async () => (await phone.page.evaluate(indexFileBytes)) > LARGE * 500);
   const renderer = await reportMemory(phone, 'first sync');
 
-  // As on a phone, the app restarts in a new process. Its service worker would keep the old one.
-  const previous = phone.page;
-  phone.page = await previous.context().newPage();
-  await previous.close();
-  const session = await phone.page.context().newCDPSession(phone.page);
-  await session.send('ServiceWorker.enable');
-  await session.send('ServiceWorker.stopAllWorkers');
-  await until('the renderer has ended', () => !existsSync(`/proc/${renderer}`));
+  await newRenderer(phone, renderer);
   await phone.page.goto('https://pods.test/app/#/notes');
   await phone.sees(/^Note \d/);
   await phone.root.getByText('Reading your notes').waitFor({ state: 'detached' });
@@ -137,7 +111,7 @@ async function upload(phone, pod) {
   // The pod would download every file.
   await pod.stop();
   await phone.page.goto('https://pods.test/app/#/files');
-  await phone.click(/^Photos/);
+  await phone.root.getByRole('main').getByRole('link', { name: 'Photos' }).click();
   const source = await folderWith('uploads');
   for (let from = 0; from < UPLOADS; from += 50) {
     const names = Array.from({ length: Math.min(50, UPLOADS - from) }, (_, n) => `upload-${from + n}.bin`);
@@ -150,26 +124,6 @@ async function upload(phone, pod) {
   }
 }
 
-/** Runs in the page. The size of the index file, once an index is saved. */
-async function indexFileBytes() {
-  const done = (request) => new Promise((resolve) => (request.onsuccess = () => resolve(request.result)));
-  const database = await done(indexedDB.open('rhizome/console'));
-  const head = await done(database.transaction('identity').objectStore('identity').get('index'));
-  database.close();
-  const folder = await (await navigator.storage.getDirectory()).getDirectoryHandle('rhizome-index', { create: true });
-  return head ? (await (await folder.getFileHandle('rhizome%2Fconsole', { create: true })).getFile()).size : 0;
-}
-
-/** Prints the largest renderer's memory without Chromium's shared files, and returns its id. */
-async function reportMemory(phone, step) {
-  await phone.page.requestGC();
-  const { processInfo } = await (await browser.newBrowserCDPSession()).send('SystemInfo.getProcessInfo');
-  const renderers = processInfo.filter(({ type }) => type === 'renderer').map(({ id }) => {
-    const status = readFileSync(`/proc/${id}/status`, 'utf8');
-    const mb = (field) => Math.round((new RegExp(`${field}:\\s*(\\d+)`).exec(status)?.[1] ?? 0) * 1.024e-3);
-    return [mb('VmRSS') - mb('RssFile'), mb('VmHWM') - mb('RssFile'), id];
-  });
-  const [now, peak, id] = renderers.sort((a, b) => b[1] - a[1])[0];
-  console.log(`Phone memory, ${step}, ${LARGE} notes: ${now} MB, peak ${peak} MB`);
-  return id;
+function reportMemory(phone, step) {
+  return printMemory(browser, phone, `${step}, ${LARGE} notes`);
 }

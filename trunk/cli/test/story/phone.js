@@ -10,7 +10,7 @@ import { FOLDER } from '../../../fediverse/social/test/support/namespace.js';
 import { eventually, link } from './commands.js';
 import { assertSameFiles } from './folders.js';
 
-const open = (phone, name) => phone.root.getByRole('link', { name }).first().click();
+const open = (phone, name) => phone.root.getByRole('main').getByRole('link', { name }).first().click();
 
 export async function startPhone(story) {
   const browser = await launchFor(story.t, { cert: join(FOLDER, 'cert.pem') });

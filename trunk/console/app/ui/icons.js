@@ -6,6 +6,8 @@ const CIRCLE = 'M12 3a9 9 0 1 0 .01 0z';
 
 const FOLDER = 'M3.5 5.5h6l2 2.5h9v11h-17z';
 
+const PICTURE = 'M3.5 5h17v14h-17zM3.5 16l5-5 8 8M15.5 8.5a1.5 1.5 0 1 0 .01 0z';
+
 export const PATHS = {
   home: 'M4 10.5 12 4l8 6.5V20h-5.5v-6h-5v6H4z',
   notes: 'M5 3.5h10l4 4v13H5zM9 11h6M9 15h6',
@@ -58,7 +60,14 @@ export const PATHS = {
   forward: 'm10 6 6 6-6 6',
   move: `${FOLDER}M8 13.5h8M13.5 11l2.5 2.5-2.5 2.5`,
   'new-folder': `${FOLDER}M9 13.5h6m-3-3v6`,
-  picture: 'M3.5 5h17v14h-17zM3.5 16l5-5 8 8M15.5 8.5a1.5 1.5 0 1 0 .01 0z',
+  picture: PICTURE,
+  photos: PICTURE,
+  album: 'M3.5 8h17v12h-17zM6 4.5h12M12 11v6m-3-3h6',
+  archive: 'M3.5 5h17v4h-17zM5 9v10.5h14V9M10 13h4',
+  heart: 'M12 20 4.8 12.6a4.6 4.6 0 0 1 7.2-5.7 4.6 4.6 0 0 1 7.2 5.7z',
+  live: `${CIRCLE}M12 8.5a3.5 3.5 0 1 0 .01 0z`,
+  play: 'M7 4.5v15L19.5 12z',
+  remove: `${CIRCLE}M8 12h8`,
   good: `${CIRCLE}M8 12.5l3 2.5 5-5.5`,
   warn: 'M12 4 2.5 20h19zM12 10v4m0 3v.1',
   bad: `${CIRCLE}M12 7.5v5m0 3.5v.1`,

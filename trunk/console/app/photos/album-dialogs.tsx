@@ -1,0 +1,172 @@
+// The dialogs that create, fill, rename, share and delete albums.
+
+import { useRef, useState } from 'preact/hooks';
+import { Notice } from '../components/blocks.tsx';
+import { Done, Form } from '../components/controls.tsx';
+import { openDialog } from '../components/dialog.tsx';
+import { usePod } from '../hooks/pod.ts';
+import { OWN_APP } from '../model/documents.js';
+import { baseName, count } from '../model/format.js';
+import { Input, Select } from '../records/editor.tsx';
+import { compareText } from '../records/text.ts';
+import { confirmDelete } from '../share/delete.tsx';
+import { everyoneIn } from '../share/people.ts';
+import { type Place, placeOf } from '../share/places.ts';
+import { ShareForm } from '../share/share-form.tsx';
+import { Members } from '../spaces/members.tsx';
+import { undeleteDocuments } from '../trash/undo.ts';
+import type { Context } from '../types.js';
+import { toast } from '../ui/dialog.js';
+import { albumLink, viewLink } from './address.ts';
+import { type Album, addFiles, addPhotos, copyTo, createAlbum, loadAlbums } from './albums.ts';
+import { renameAlbum, unneededCopies } from './albums.ts';
+import { deletionOf } from './files.ts';
+import type { Located, Photo } from './photo.ts';
+
+const COPY_NOTICE = `Each photo is copied with its caption, and with the location where it was taken
+  if it has one. Your originals stay where they are.`;
+
+function required(title: string) {
+  if (!title.trim()) throw new Error('Enter a title.');
+  return title.trim();
+}
+
+/** Creates a private album, or changes the texts of `album`. */
+export function editAlbum(context: Context, album?: Album) {
+  openDialog(context, album ? 'Edit album' : 'New album', (close) => (
+    <AlbumForm {...{ album, close }} />
+  ));
+}
+
+function AlbumForm({ album, close }: { album?: Album; close(): void }) {
+  const { backend, monitor } = usePod();
+  const [title, setTitle] = useState(album?.title ?? '');
+  const [description, setDescription] = useState(album?.description ?? '');
+  const save = async () => {
+    const texts = { title: required(title), description: description.trim() };
+    if (album) await renameAlbum(album, texts.title, texts.description);
+    else location.assign(albumLink(await createAlbum(await placeOf(backend), texts)));
+    await monitor.refresh();
+    close();
+  };
+  return (
+    <Form submit="Save" onSubmit={save} onCancel={close}>
+      <Input label="Title" required value={title} set={setTitle} />
+      <Input label="Description" type="lines" value={description} set={setDescription} />
+    </Form>
+  );
+}
+
+export async function addToAlbum(context: Context, photos: Photo[], onDone?: () => void) {
+  const all = (await loadAlbums(context.backend)).albums;
+  const albums = all
+    .filter(({ place }) => place.writable)
+    .sort((a, b) => compareText(a.title, b.title));
+  openDialog(context, 'Add to album', (close) => (
+    <AddForm {...{ albums, photos, close, onDone }} />
+  ));
+}
+
+type AddProps = { albums: Album[]; photos: Photo[]; close(): void; onDone?(): void };
+
+function AddForm({ albums, photos, close, onDone }: AddProps) {
+  const { backend, monitor, signal } = usePod();
+  const [index, setIndex] = useState(-1);
+  const [title, setTitle] = useState('');
+  const [done, setDone] = useState<number>();
+  const created = useRef<Album | undefined>(undefined);
+  const space = albums[index]?.place.space;
+  const options = albums.map(({ title: text, place }, at): [string, string] => [
+    String(at),
+    place.space ? `${text} (shared with ${place.space.name})` : text,
+  ]);
+  const add = async () => {
+    const album =
+      albums[index] ??
+      (created.current ??= await createAlbum(await placeOf(backend), { title: required(title) }));
+    await addPhotos(album, photos, (at) => {
+      signal.throwIfAborted();
+      setDone(at);
+    });
+    await monitor.refresh();
+    close();
+    onDone?.();
+    toast(`Added ${count(photos.length, 'item')} to ${album.title}`);
+  };
+  return (
+    <Form submit="Add" onSubmit={add} onCancel={close}>
+      <Select
+        label="Album"
+        options={[['-1', 'A new album'], ...options]}
+        value={String(index)}
+        set={(it) => setIndex(Number(it))}
+      />
+      {index < 0 && <Input label="Title" required value={title} set={setTitle} />}
+      {space && (
+        <Notice tone="warn">{`This album is visible to ${everyoneIn(space)}. ${COPY_NOTICE}`}</Notice>
+      )}
+      {done !== undefined && <progress aria-label="Copying" value={done} max={photos.length} />}
+    </Form>
+  );
+}
+
+/** Copies a private album into a space. For a shared one, it manages the people. */
+export async function shareAlbum(context: Context, album: Album, photos: Photo[]) {
+  const { title, description, id, place } = album;
+  const { space } = place;
+  if (space) {
+    return openDialog(context, `Share ${title}`, (close) => (
+      <Done close={close}>
+        <p>Shared with everyone in the space “{space.name}”. Those who can edit can add photos.</p>
+        <Members id={space.id} />
+      </Done>
+    ));
+  }
+  const { spaces } = await context.backend.call('space.list', {});
+  const items = [
+    ...photos.map(({ entry }) => baseName(entry.path)),
+    `The album “${title}”, and whatever is added to it`,
+  ];
+  const copies: Located[][] = [];
+  // The album comes last, so that an interruption leaves the private one in the list.
+  const send = async (to: Place, index: number) => {
+    if (index < photos.length) copies[index] = await copyTo(to, photos[index]);
+    else await addFiles(await createAlbum(to, { id, title, description }), copies.flat());
+  };
+  const onSent = (to: Place) => location.replace(albumLink({ id, place: to }));
+  openDialog(context, `Share ${title}`, (close) => (
+    <ShareForm {...{ title, spaces, items, send, onSent, close }}>
+      <Notice tone="warn">{COPY_NOTICE}</Notice>
+    </ShareForm>
+  ));
+}
+
+/** Private photos stay. A shared album takes its copies along. */
+export async function deleteAlbum(context: Context, album: Album) {
+  const { backend, space } = album.place;
+  const copies = await unneededCopies(album);
+  const [deletion, paths] = [deletionOf(copies), album.parts.map(({ path }) => path)];
+  const name = `the ${space ? 'shared ' : ''}album ${album.title}`;
+  await confirmDelete(context, {
+    title:
+      copies.length > 0
+        ? `${name} and its ${count(copies.length, 'shared file')}`
+        : `${name}, but not its photos`,
+    space: space?.id,
+    async remove() {
+      await deletion.remove();
+      await backend.call('data.batch', {
+        ops: paths.map((path) => ({ op: 'delete' as const, path })),
+      });
+    },
+    async undo() {
+      await deletion.undo();
+      await undeleteDocuments(
+        context.backend,
+        paths.map((path) => ({ app: OWN_APP, path })),
+        space?.id,
+      );
+    },
+    onDeleted: () => location.replace(viewLink('albums')),
+  });
+}
