@@ -208,7 +208,12 @@ pub const TABLE: &[Row] = &[
     ),
     io(
         "trunk/folders/decoder",
-        &["trunk/documents/files", "trunk/documents/picture", "trunk/documents/import", "trunk/folders/extract"],
+        &[
+            "trunk/documents/files",
+            "trunk/documents/picture",
+            "trunk/documents/import",
+            "trunk/folders/extract",
+        ],
     ),
     io(
         "trunk/interop/importing",

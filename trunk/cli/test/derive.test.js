@@ -175,7 +175,7 @@ test('results reach a space through its host, and expire with their files', { sk
   await put(ben, place, 'upload.jpg', upload);
   await entryOf(ben, place, upload);
 
-  await ana.run('folder', 'delete', 'Photos', '--space', 'Trip', '--purge', '--yes');
+  await ana.run('folder', 'delete', 'Photos', '--space', 'Trip', '--permanently', '--yes');
   assert.deepEqual([await packsOf(ana, place), await packsOf(ana, place, 'packs')], [[], []]);
 });
 

@@ -10,6 +10,7 @@ const LATEST_ENTRIES = 20;
 export const PATH = /[^\s,`]+\/[^\s,`]+/g;
 
 const PLAIN_WORDS: [RegExp, string][] = [
+  [/^\w+ folders\/\w{32}\/derived\/.*/, 'update thumbnails and text'],
   [/^(\w+ \S+), \1(?!\S)/, '$1'],
   [/(^|, )set /g, '$1save '],
   [/(^|, )merge (?=\S+\/)/g, '$1change '],

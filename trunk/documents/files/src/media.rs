@@ -97,7 +97,8 @@ mod tests {
         assert_eq!(media(b"\xff\xd8\xff\xe0"), Some(Format::Picture));
         assert_eq!(media(b"\0\0\0\x18ftypheic"), Some(Format::Heif));
         assert_eq!(media(b"\0\0\0\x14ftypqt  "), Some(Format::Video("mov")));
-        for other in [&b"#EXTM3U\n"[..], b"ffconcat version 1.0\n", b"%PDF-1.4", b"", &[b'G'; 999]] {
+        for other in [&b"#EXTM3U\n"[..], b"ffconcat version 1.0\n", b"%PDF-1.4", b"", &[b'G'; 999]]
+        {
             assert_eq!(media(other), None);
         }
         assert_eq!(Format::sniff(PackKind::Text, b"\n%PDF-1.4"), Some(Format::Pdf));

@@ -287,7 +287,8 @@ fn decode_part(value: &Value) -> Option<BlobRef> {
 
 /// Checks only the shape, which is enough to sort and to print the text.
 fn is_time(text: &str) -> bool {
-    let shape = String::from_iter(text.chars().map(|it| if it.is_ascii_digit() { '0' } else { it }));
+    let shape =
+        String::from_iter(text.chars().map(|it| if it.is_ascii_digit() { '0' } else { it }));
     let zone = shape.strip_prefix("0000-00-00T00:00:00");
     matches!(zone, Some("" | "Z" | "+00:00" | "-00:00"))
 }

@@ -72,7 +72,11 @@ impl Date {
         Some(Self { origin, unix_ms, local, offset_minutes: None, is_correction })
     }
 
-    fn new(origin: Origin, [year, rest @ ..]: [i16; 6], offset_minutes: Option<i16>) -> Option<Self> {
+    fn new(
+        origin: Origin,
+        [year, rest @ ..]: [i16; 6],
+        offset_minutes: Option<i16>,
+    ) -> Option<Self> {
         let [month, day, hour, minute, second] = rest.map(|it| i8::try_from(it).unwrap_or(-1));
         let local = DateTime::new(year, month, day, hour, minute, second, 0).ok()?;
         let offset = Offset::from_seconds(i32::from(offset_minutes.unwrap_or(0)) * 60).ok()?;

@@ -16,11 +16,11 @@
 mod bookmarks;
 mod calendar;
 mod cancellation;
+pub mod capture_date;
 mod contacts;
 mod content_lines;
 mod copies;
 mod csv_table;
-pub mod capture_date;
 mod detect;
 mod earlier;
 mod evernote;

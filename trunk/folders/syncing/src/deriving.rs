@@ -34,12 +34,14 @@ const CHECK: &str = "thumbnails";
 /// What the task of one replica last reported, by folder.
 type Reports = Mutex<BTreeMap<FolderId, DerivedFiles>>;
 
+/// The replica of a task, and its reports, which end with it.
+type Task = (Weak<Identity>, Weak<Reports>);
+
 /// The state that all tasks of a pod share.
 struct Deriving {
     /// Locked while a file is decoded, so that a pod runs one decoder at a time.
     scratch: tokio::sync::Mutex<child::Scratch>,
-    /// The reports end with their task.
-    tasks: Mutex<BTreeMap<IdentityId, (Weak<Identity>, Weak<Reports>)>>,
+    tasks: Mutex<BTreeMap<IdentityId, Task>>,
 }
 
 pub(crate) fn register(features: &mut Features, options: &PodOptions) {
@@ -90,7 +92,8 @@ impl IdentityHook for Hook {
     /// Covers the pod's other identities too, because programs are installed for all of them.
     fn warnings(&self, node: &Node, _: &Identity) -> Vec<Finding> {
         let mut waiting = BTreeMap::<_, u64>::new();
-        for reports in lock(&node.state::<Deriving>().tasks).values().filter_map(|it| it.1.upgrade())
+        for reports in
+            lock(&node.state::<Deriving>().tasks).values().filter_map(|it| it.1.upgrade())
         {
             for missing in lock(&reports).values().flat_map(|it| it.missing_programs.clone()) {
                 *waiting.entry((missing.program, missing.package)).or_default() += missing.files;

@@ -32,7 +32,8 @@ pub struct Placed<'a> {
 /// The path and fields of a photo's details, if it has any.
 #[must_use]
 pub fn details(folder: FolderId, photo: Placed<'_>) -> Option<(String, Fields)> {
-    let Details { caption, is_favorite, is_archived, location, people, taken } = &photo.item.details;
+    let Details { caption, is_favorite, is_archived, location, people, taken } =
+        &photo.item.details;
     let names = || Value::Array(people.iter().map(|name| name.as_str().into()).collect());
     let optional = [
         ("caption", (!caption.is_empty()).then(|| Value::Text(caption.clone()))),

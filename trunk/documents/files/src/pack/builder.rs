@@ -73,7 +73,9 @@ impl Builder {
             let slice = old[role]?;
             match opened.get(&slice.0) {
                 Some(bytes) => self.append(role, slice.of(bytes)?),
-                None => Some(Slice(self.share(pack.parts.get(slice.0 as usize)?), slice.1, slice.2)),
+                None => {
+                    Some(Slice(self.share(pack.parts.get(slice.0 as usize)?), slice.1, slice.2))
+                }
             }
         });
         self.entries.push(entry);

@@ -92,7 +92,8 @@ fn thumbnails_of_one_month_share_small_parts_in_date_order() {
 #[test]
 fn carried_entries_leave_an_opened_part_and_share_the_others() {
     let photos = [1, 2].map(|it| photo(it, &format!("2019-03-0{it}T10:00:00"), [2, 400_000]));
-    let (pack, mut builder) = (stored(Builder::drafts(photos.into()).remove(0)), Builder::default());
+    let (pack, mut builder) =
+        (stored(Builder::drafts(photos.into()).remove(0)), Builder::default());
     builder.carry(&pack, &pack.entries[1], &BTreeMap::from([(0, vec![2, 2, 1, 1])]));
     let draft = builder.finish(pack.kind, pack.month);
     assert_eq!(draft.parts, [Part::New(vec![1, 1]), Part::Stored(pack.parts[2].clone())]);

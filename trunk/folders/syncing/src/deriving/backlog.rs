@@ -141,7 +141,8 @@ impl Backlog {
         let (mut complete, mut found) = (BTreeSet::new(), Vec::new());
         versions.each_pack(&mut |pack| {
             self.has_packs = true;
-            complete.extend(pack.entries.iter().filter(|it| it.state == State::Ok).map(|it| it.sha256));
+            complete
+                .extend(pack.entries.iter().filter(|it| it.state == State::Ok).map(|it| it.sha256));
         })?;
         versions.each(&mut |version| {
             let lacking = version.ok().filter(|version| !complete.contains(&version.sha256));

@@ -7,12 +7,12 @@ use rhizome_files::media::{self, ENTRY_FILE, Format, INPUT_FILE, REQUEST_FILE, R
 use rhizome_files::pack::{Entry, Output, PackKind, RESULT_BYTES_MAX, State};
 use rhizome_home::blocking::block_in_place;
 use rhizome_home::platform::private_temp_dir;
+use std::env;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
-use std::env;
 use tokio::process::{Child, Command};
 
 /// In the pod's folder. It holds one decrypted file at a time.
@@ -62,7 +62,8 @@ impl Scratch {
         };
         let dir = block_in_place(create).map_err(|it| unwritten(&it))?;
         let is_whole = original.stage(format, &dir.path().join(INPUT_FILE)).await?;
-        let (version, state) = (original.version(), if is_whole { State::Ok } else { State::TooLarge });
+        let (version, state) =
+            (original.version(), if is_whole { State::Ok } else { State::TooLarge });
         let request = Request {
             entry: Entry::new(version.sha256, version.id, state),
             name: version.path.name().to_owned(),

@@ -66,14 +66,20 @@ impl<'a> Original<'a> {
         let size = self.version.size;
         let mut file = block_in_place(|| File::create(to)).map_err(|it| unwritten(&it))?;
         // Any member of a space can name a path, so only the hash shows that this is its file.
-        let direct = || self.read_directory(size).filter(|it| Digest::of(it) == self.version.sha256);
+        let direct =
+            || self.read_directory(size).filter(|it| Digest::of(it) == self.version.sha256);
         if let Some(bytes) = block_in_place(|| (size <= DIRECT_BYTES_MAX).then(direct).flatten()) {
-            return block_in_place(|| file.write_all(&bytes)).map(|()| true).map_err(|it| unwritten(&it));
+            return block_in_place(|| file.write_all(&bytes))
+                .map(|()| true)
+                .map_err(|it| unwritten(&it));
         }
-        let (chunks, is_video) = (size.div_ceil(CHUNK_BYTES as u64), matches!(format, Format::Video(_)));
+        let (chunks, is_video) =
+            (size.div_ceil(CHUNK_BYTES as u64), matches!(format, Format::Video(_)));
         let is_whole = is_video || size <= FILE_BYTES_MAX;
         let skipped = match (is_video, is_whole) {
-            (true, _) if chunks > 2 * VIDEO_END_CHUNKS => VIDEO_END_CHUNKS..chunks - VIDEO_END_CHUNKS,
+            (true, _) if chunks > 2 * VIDEO_END_CHUNKS => {
+                VIDEO_END_CHUNKS..chunks - VIDEO_END_CHUNKS
+            }
             (_, true) => 0..0,
             (_, false) => 1..chunks,
         };

@@ -69,7 +69,8 @@ type Months = BTreeMap<(PackKind, String), Vec<Summary>>;
 fn survey(versions: Versions<'_>, exposure: &Exposure<'_>) -> Result<(Chosen, Months), ApiError> {
     let (mut chosen, mut months) = (Chosen::new(), Months::new());
     versions.each_pack(&mut |pack| {
-        let is_lost = Vec::from_iter(pack.parts.iter().map(|it| exposure.storage(it) == Storage::Lost));
+        let is_lost =
+            Vec::from_iter(pack.parts.iter().map(|it| exposure.storage(it) == Storage::Lost));
         for (at, entry) in pack.entries.iter().enumerate() {
             if !entry.slices().any(|slice| is_lost[slice.0 as usize]) {
                 let this = (entry.state, pack.id, at);
@@ -103,7 +104,9 @@ fn plan(packs: &[Summary]) -> Vec<Vec<PackId>> {
             continue;
         }
         match groups.last_mut() {
-            Some((ids, kept, changes)) if *kept + pack.kept <= ENTRIES_MAX && ids.len() < ENTRIES_MAX => {
+            Some((ids, kept, changes))
+                if *kept + pack.kept <= ENTRIES_MAX && ids.len() < ENTRIES_MAX =>
+            {
                 ids.push(pack.id);
                 (*kept, *changes) = (*kept + pack.kept, true);
             }

@@ -114,7 +114,8 @@ impl Worker {
         }
         let recheck = Instant::now() + RECHECK;
         let lacks_program = backlogs.values().any(|it| !it.missing_programs().is_empty());
-        let due = backlogs.values().filter_map(Backlog::due).chain(lacks_program.then_some(recheck));
+        let due =
+            backlogs.values().filter_map(Backlog::due).chain(lacks_program.then_some(recheck));
         Ok(due.min().map(|due| if self.paused.is_some() { due.max(recheck) } else { due }))
     }
 
@@ -152,7 +153,9 @@ impl Worker {
                     outputs.push(output);
                 }
                 Ok(_) => {}
-                Err(error) if error.id == Problem::FILE_UNAVAILABLE.id && job.courtesy.is_zero() => {
+                Err(error)
+                    if error.id == Problem::FILE_UNAVAILABLE.id && job.courtesy.is_zero() =>
+                {
                     backlog.defer(job, Timing::get().derive);
                 }
                 Err(error) => {
