@@ -16,6 +16,7 @@
 mod bookmarks;
 mod calendar;
 mod cancellation;
+pub mod capture_date;
 mod contacts;
 mod content_lines;
 mod copies;
