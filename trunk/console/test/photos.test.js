@@ -152,9 +152,6 @@ async function viewer({ ana }) {
   const live = await open(ana, 'live.heic');
   await eventually(() => widthOf(live.root.getByAltText('live.heic')), 1600);
   await live.audit('photo-viewer');
-  await live.click('Live');
-  await live.control('Stop').or(live.root.locator('video')).first().waitFor();
-  await live.control('Live').waitFor();
   await ana.page.keyboard.press('ArrowRight');
   const next = ana.dialog(`${MARKUP}.jpg`);
   const picture = next.root.getByRole('img');
@@ -229,7 +226,12 @@ async function videos({ ana, dir }) {
   assert.equal((await range('0-', `${url}0`)).status, 404);
   await film.click('Next photo');
   await ana.dialog('old.mp4').sees('cannot play this video’s format');
-  await ana.dialog('old.mp4').click('Close');
+  await ana.page.evaluate(() => addEventListener('ended', () => (globalThis.hasPlayed = true), true));
+  await ana.dialog('old.mp4').click('Next photo');
+  await ana.dialog('live.heic').click('Live');
+  await ana.page.waitForFunction(() => globalThis.hasPlayed);
+  await ana.dialog('live.heic').control('Live').waitFor();
+  await ana.dialog('live.heic').click('Close');
 }
 
 async function selection({ ana, dir }) {
@@ -309,6 +311,8 @@ async function shareAlbum({ t, ana, browser, host, dir, card }) {
   await ben.sees('Shared · Trip');
   await ben.audit('albums');
   await ben.click(/^Trip/);
+  // So that every tile exists.
+  await ben.page.setViewportSize({ width: 375, height: 1500 });
   await shows(ben, ['live.heic', 'cat.jpg']);
   await ben.choose('Upload', join(card, 'IMG_20220102_030405.jpg'));
 
@@ -322,7 +326,6 @@ async function shareAlbum({ t, ana, browser, host, dir, card }) {
   const all = ['live.heic', 'cat.jpg', 'beach2.jpg', 'beach1.jpg', 'IMG_20220102_030405.jpg'];
   for (const tab of [ana, ben]) await shows(tab, all);
   await ben.seesImage(tile(ben, 'live.heic').locator('img'));
-  await ben.audit('album');
   await select(ana, 'beach2.jpg');
   await ana.confirm(
     'Remove from album',
@@ -330,6 +333,7 @@ async function shareAlbum({ t, ana, browser, host, dir, card }) {
     'Delete for everyone',
   );
   await shows(ben, all.toSpliced(2, 1));
+  await ben.audit('album');
   assert.deepEqual(await listing(dir), before);
   assert.deepEqual([await ben.page.evaluate(() => localStorage.ran), ben.errors], [undefined, []]);
   await ben.page.context().close();
