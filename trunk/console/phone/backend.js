@@ -7,6 +7,7 @@ import { diffWordsWithSpace } from 'diff';
 import { isSubscription } from '../app/monitor.js';
 import { LocalContentSearch } from '../app/search/contents/local.ts';
 import { statusReader } from './status.js';
+import { videoServer } from './videos.js';
 
 /** After this time, two texts are shown as entirely different. */
 const DIFF_TIMEOUT_MS = 2000;
@@ -22,6 +23,7 @@ export async function replicaBackend(replica) {
   const own = {
     status: () => readStatus(backend),
     'console.diff': ({ before, after }) => diff(before, after),
+    'console.video': videoServer(() => backend),
     'files.search': (request, _, signal) => contents.search(backend, request, signal),
     async 'log.tail'(request, onEvent) {
       (await replica.ask('replica.timeline', JSON.stringify(request))).reverse().forEach(onEvent);

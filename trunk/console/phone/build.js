@@ -33,7 +33,8 @@ const { files } = await bundle('phone/main.js', COPIED.map((path) => `phone/${pa
 const cached = [...files].filter(([name]) => name !== PDF_DATA);
 const hashes = cached.map(([name, bytes]) => [name, createHash('sha256').update(bytes).digest('hex')]);
 const worker = readFileSync(here('../../../sdk/js/src/offline/worker.js'), 'utf8');
-files.set('worker.js', worker.replace('__FILES__', JSON.stringify(Object.fromEntries(hashes))));
+const videos = readFileSync(here('videos-worker.js'), 'utf8');
+files.set('worker.js', worker.replace('__FILES__', JSON.stringify(Object.fromEntries(hashes))) + videos);
 
 mkdirSync(outdir, { recursive: true });
 for (const [name, bytes] of files) {
