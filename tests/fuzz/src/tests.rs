@@ -19,12 +19,14 @@ const TARGETS: &[(&str, Run)] = &[
     ("car", car::run),
     ("backup", crate::backup::run),
     ("pack", crate::pack::run),
+    ("derived", crate::derived::run),
     ("document", document::run),
     ("link", link::run),
     ("dav", crate::dav::run),
     ("mcp", crate::mcp::run),
     ("social", crate::social::run),
     ("search", crate::search::run),
+    ("office", crate::office::run),
 ];
 
 /// Target, stored format, doors it passes.
@@ -89,6 +91,7 @@ const STORED: &[(&str, &str, u32)] = &[
     ("dav", "tests/fuzz/corpus/dav/calendar-query", 3),
     ("dav", "tests/fuzz/corpus/dav/addressbook-query", 3),
     ("dav", "tests/fuzz/corpus/dav/proppatch", 2),
+    ("derived", "trunk/documents/files/fixtures/derived-v1.cbor", 2),
     ("dav", "tests/fuzz/corpus/dav/sync", 2),
     ("mcp", "tests/fuzz/corpus/mcp/batch-and-rules", 3),
     ("social", "tests/fuzz/corpus/social/rfc9421", 1),
@@ -103,6 +106,7 @@ const STORED: &[(&str, &str, u32)] = &[
     ("social", "tests/fuzz/corpus/social/host-meta", 1),
     ("social", "tests/fuzz/corpus/social/host-meta-json", 1),
     ("search", "tests/fuzz/corpus/search/syntax", 2),
+    ("office", "tests/fuzz/corpus/office/parts", 4),
     ("link", "root/identity/fixtures/link-02-hello.v2.cbor", 6),
     ("link", "root/identity/fixtures/link-06-confirm.v2.cbor", 6),
     ("link", "root/identity/fixtures/link-09-admitter.v2.cbor", 1),
