@@ -10,8 +10,7 @@ use std::path::Path;
 const FOLDER: &str = "trunk/cli/test/household";
 
 /// The scripts of the default run. Nightly runs have all.
-const SCRIPTS: [&str; 18] = [
-    "albums",
+const SCRIPTS: [&str; 17] = [
     "corrupt-only-copy",
     "delete-calendar",
     "evicted-backup",

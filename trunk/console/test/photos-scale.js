@@ -147,7 +147,7 @@ async function browse(phone, visit) {
   await phone.page.goto(`${APP}/#/photos`);
   await phone.page.locator(FULL_GRID).waitFor();
   const shown = seconds(startMs);
-  await phone.sees('needs a native app');
+  await phone.page.locator('.photo-gallery[data-complete]').waitFor();
   console.log(
     `Phone, ${visit}: grid after ${shown}, all versions checked after ${seconds(startMs)}`,
   );
@@ -170,7 +170,7 @@ async function browse(phone, visit) {
 
 async function upload(phone, uploads, report) {
   await phone.page.goto(`${APP}/#/photos`);
-  await phone.sees('needs a native app');
+  await phone.page.locator('.photo-gallery[data-complete]').waitFor();
   await report('before uploads');
   const source = await folderWith('uploads');
   const perBatch = Math.min(UPLOADS_PER_BATCH, Math.ceil(uploads / 4));

@@ -13,7 +13,7 @@ import { buildApp, skip as skipHttps, startHost } from './host.js';
 import { pictures, run, setDates, skip as skipMedia, toHeic, video } from './media.js';
 import { launchFor, linkByQrCode, newPhone } from './phone.js';
 import { Pod, TIMEOUT_MS, folderWith, until } from './pod.js';
-import { runSteps } from './steps.js';
+import { LONG, runSteps } from './steps.js';
 
 const MARKUP = '<img src=x onerror=localStorage.ran=1>';
 const SVG = '<svg xmlns="http://www.w3.org/2000/svg"><script>localStorage.ran = 1</script></svg>';
@@ -130,10 +130,9 @@ test(
       files,
       shareAlbum,
       onPhone,
-      restore,
+      ...(LONG ? [restore] : []),
     ];
     await runSteps(t, steps, { t, host, pod, browser, ana, ...media });
-    assert.equal(await ana.page.evaluate(() => localStorage.ran), undefined);
     assert.deepEqual(ana.errors, []);
   },
 );
@@ -226,7 +225,9 @@ async function videos({ ana, dir }) {
   assert.equal((await range('0-', `${url}0`)).status, 404);
   await film.click('Next photo');
   await ana.dialog('old.mp4').sees('cannot play this video’s format');
-  await ana.page.evaluate(() => addEventListener('ended', () => (globalThis.hasPlayed = true), true));
+  await ana.page.evaluate(() =>
+    addEventListener('ended', () => (globalThis.hasPlayed = true), true),
+  );
   await ana.dialog('old.mp4').click('Next photo');
   await ana.dialog('live.heic').click('Live');
   await ana.page.waitForFunction(() => globalThis.hasPlayed);
@@ -355,6 +356,7 @@ async function onPhone({ t, ana, pod, browser, host, card }) {
   await phone.go('Settings');
   await phone.sees('Ready for offline use');
   await pod.ask('data.settle', { level: 'copied', timeout_ms: TIMEOUT_MS });
+  assert.equal(await ana.page.evaluate(() => localStorage.ran), undefined);
   await ana.page.goto('about:blank');
   await pod.stop();
 

@@ -67,7 +67,7 @@ export function Gallery({ feed, album, isComplete, empty }: Props) {
     currentTarget.value = '';
   };
   return (
-    <div class="photo-gallery">
+    <div class="photo-gallery" data-complete={isComplete || undefined}>
       <div class="actions photo-tools" hidden={months.length === 0 && !chosen}>
         {chosen ? (
           <>

@@ -24,8 +24,7 @@ import './photos.css';
 
 const VIEWS = { '': 'All', albums: 'Albums', favorites: 'Favourites', archive: 'Archive' };
 
-const NO_BACKUP = `Rhizome does not back up a phone’s camera by itself: that needs a native app.
-  Upload new photos here. Those that you already have are skipped.`;
+const NO_BACKUP = 'Upload new photos here. Automatic camera backup needs a native app.';
 
 export function Photos() {
   const { params } = useRoute();
@@ -109,11 +108,11 @@ function AllPhotos() {
   );
   return (
     <>
+      {backend.offline && <small>{NO_BACKUP}</small>}
       <Warnings of={warnings} />
       {error !== undefined && <ErrorNotice error={error} retry={timeline.refresh} />}
       <Gallery feed={timeline} isComplete={isComplete && error === undefined} empty={empty} />
       {!isComplete && error === undefined && sections.length === 0 && <Loading />}
-      {backend.offline && isComplete && <small>{NO_BACKUP}</small>}
     </>
   );
 }
