@@ -19,7 +19,7 @@ export const ffmpeg = (cwd, options, output) =>
   run(cwd, 'ffmpeg', '-v', 'error', ...options.split(' '), output);
 
 /** Different grainy pictures, named `PREFIX1.jpg` and so on. Their thumbnails weigh what real ones do. */
-export function pictures(cwd, prefix, count, size = '640x480') {
+export function pictures(cwd, prefix, count, size = '480x360') {
   const source = `testsrc2=size=${size}:rate=1,hue=H=t+${prefix.length},noise=alls=40:allf=t`;
   return ffmpeg(cwd, `-f lavfi -i ${source} -frames:v ${count} -q:v 3`, `${prefix}%d.jpg`);
 }

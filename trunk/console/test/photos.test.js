@@ -60,7 +60,7 @@ async function makeCamera() {
   const dir = await folderWith('Camera', { 'IMG_20120304_101500.jpg': SVG, 'drawing.svg': SVG });
   await Promise.all([
     pictures(dir, 'beach', BEACH.length),
-    pictures(dir, 'p', 5, '1800x1200'),
+    pictures(dir, 'p', 5, '1800x400'),
     video(dir, 'film.mp4', {
       seconds: 20,
       taken: '2019-08-20T12:00:00Z',
