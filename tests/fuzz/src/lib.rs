@@ -17,6 +17,7 @@ mod family;
 pub mod import;
 pub mod ipfs;
 pub mod link;
+pub mod location;
 pub mod mcp;
 mod membership;
 pub mod pack;

@@ -10,6 +10,7 @@ const HOSTING: &[&str] = &[
     "rhizome-fleet",
     "rhizome-gateway",
     "rhizome-host",
+    "rhizome-links",
     "rhizome-site",
     "x509-parser",
 ];

@@ -139,6 +139,8 @@ const OTHERS: &[(&str, &str)] = &[
     ("index.md", "trunk/documents/doc/fixtures/index-v4.bin"),
     ("key-wrap.md", "root/seal/fixtures/key-wrap-v1.bin"),
     ("lan-hint.md", "root/seal/fixtures/lan-hint-v2.bin"),
+    ("links.md", "trunk/sites/links/fixtures/link-v1.json"),
+    ("links.md", "trunk/sites/links/fixtures/records-v1.json"),
     ("local-api.md", "trunk/documents/api/fixtures/v1.json"),
     ("order.md", "root/cluster/fixtures/chain-v1.bin"),
     ("pins.md", "trunk/backups/pinning/fixtures/pins-v2.json"),

@@ -160,7 +160,7 @@ pub const CHECKS: &[Check] = &[
         name: "household",
         about: "random user steps and faults test the claims of real pods",
         daily: true,
-        needs: &[Node],
+        needs: &[Node, CONSOLE],
         run: household::run,
     },
     Check {

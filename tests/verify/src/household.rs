@@ -10,7 +10,7 @@ use std::path::Path;
 const FOLDER: &str = "trunk/cli/test/household";
 
 /// The scripts of the default run. Nightly runs have all.
-const SCRIPTS: [&str; 17] = [
+const SCRIPTS: [&str; 18] = [
     "corrupt-only-copy",
     "delete-calendar",
     "evicted-backup",
@@ -19,6 +19,7 @@ const SCRIPTS: [&str; 17] = [
     "full-quota-backup",
     "hints",
     "leave-unsent",
+    "links",
     "losses",
     "modes",
     "old-directory",

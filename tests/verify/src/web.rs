@@ -35,6 +35,7 @@ pub const PURE: &[&str] = &[
     "rhizome-reduce",
     "rhizome-handlers",
     "rhizome-takeout",
+    "rhizome-location",
 ];
 
 /// The replica for JavaScript, which is made of them.

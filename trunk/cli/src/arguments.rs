@@ -9,7 +9,7 @@ use crate::commands::{
     identity, import, init, log, meta, mount, netcheck, open, peer, pin, quarantine, recovery,
     reducer, run, schema, serve, service, snapshot, uninstall,
 };
-use crate::commands::{dav, folder, gateway, mirror};
+use crate::commands::{dav, folder, gateway, link, mirror};
 use crate::commands::{mcp, proposal, search, site, social, space};
 use crate::demo;
 use clap::{
@@ -135,6 +135,9 @@ pub(crate) enum Command {
     /// Search documents and file names, best matches first.
     #[command(before_help = search::EXAMPLES)]
     Search(search::SearchArgs),
+    /// Share files by encrypted link, with people who have no account.
+    #[command(subcommand, arg_required_else_help = true, before_help = link::EXAMPLES)]
+    Link(link::LinkCommand),
     /// Share documents with other people.
     #[command(subcommand, arg_required_else_help = true, before_help = space::EXAMPLES)]
     Space(space::SpaceCommand),
@@ -243,6 +246,7 @@ impl Command {
             Self::Dav(command) => command.method(),
             Self::Search(_) => "data.search",
             Self::Conflict(command) => command.method(),
+            Self::Link(command) => command.method(),
             Self::Space(command) => command.method(),
             Self::Proposal(command) => command.method(),
             Self::App(command) => command.method(),

@@ -19,6 +19,7 @@ pub(crate) mod gateway;
 pub(crate) mod identity;
 pub(crate) mod import;
 pub(crate) mod init;
+pub(crate) mod link;
 pub(crate) mod log;
 pub(crate) mod mcp;
 pub(crate) mod meta;
@@ -71,6 +72,7 @@ pub(crate) async fn perform(command: Command, context: &Context) -> Result<Exit,
         Command::Space(command) => space::perform(command, context).await,
         Command::Proposal(command) => proposal::perform(command, context).await,
         Command::App(command) => app::perform(command, context).await,
+        Command::Link(command) => link::perform(command, context).await,
         Command::Site(command) => site::perform(command, context).await,
         Command::Social(command) => social::perform(command, context).await,
         Command::Mirror(command) => mirror::perform(command, context).await,

@@ -15,6 +15,7 @@ pub(crate) mod folder;
 pub(crate) mod gateway;
 pub(crate) mod identity;
 pub(crate) mod import;
+pub(crate) mod link;
 pub(crate) mod log;
 pub(crate) mod mirror;
 pub(crate) mod netcheck;

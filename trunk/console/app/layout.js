@@ -12,6 +12,7 @@ import { settings } from './screens/settings.js';
 import { sites } from './screens/sites.js';
 import { timeline } from './screens/timeline.js';
 import { welcome } from './screens/welcome.js';
+import { Links } from './share/links.tsx';
 import { StatusScreen } from './status/screen.tsx';
 import { Storage } from './storage/screen.tsx';
 
@@ -26,6 +27,7 @@ export const layout = {
     { id: 'storage', title: 'Storage', component: Storage, needs: 'folder.list', manage: true },
     { id: 'import', title: 'Import', render: imports, needs: 'import.apply', manage: true },
     { id: 'apps', title: 'Apps', render: apps, needs: 'app.list', manage: true },
+    { id: 'links', title: 'Links', component: Links, needs: 'link.list', manage: true },
     { id: 'sites', title: 'Sites', render: sites, needs: 'site.list', manage: true },
     { id: 'data', title: 'Data', render: data, needs: 'data.query', manage: true },
     { id: 'timeline', title: 'Timeline', render: timeline, needs: 'log.tail', manage: true },

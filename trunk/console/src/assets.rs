@@ -32,7 +32,7 @@ pub(crate) async fn serve(uri: Uri) -> Response {
         name => name,
     };
     let media_type = TYPES.iter().find(|(extension, _)| name.ends_with(extension));
-    match read(name).await.zip(media_type) {
+    match asset(name).zip(media_type) {
         Some((bytes, (_, media_type))) => {
             ([(header::CONTENT_TYPE, *media_type)], bytes).into_response()
         }
@@ -40,10 +40,12 @@ pub(crate) async fn serve(uri: Uri) -> Response {
     }
 }
 
-async fn read(name: &str) -> Option<Cow<'static, [u8]>> {
+/// A file of the bundle, which also holds the viewer of links.
+#[must_use]
+pub fn asset(name: &str) -> Option<Cow<'static, [u8]>> {
     match development_dir() {
         Some(_) if name.contains(['/', '\\', ':']) => None,
-        Some(dir) => tokio::fs::read(dir.join(name)).await.ok().map(Cow::Owned),
+        Some(dir) => std::fs::read(dir.join(name)).ok().map(Cow::Owned),
         None => APP.get_file(name).map(|file| Cow::Borrowed(file.contents())),
     }
 }

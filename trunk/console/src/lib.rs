@@ -26,6 +26,7 @@ mod transfers;
 mod tunnel;
 mod vault;
 
+pub use assets::asset;
 pub use backups::{BackupJob, BackupJobs, BackupKey, LocatePin};
 
 use axum::Router;

@@ -55,6 +55,7 @@ impl Pod {
         #[cfg(feature = "social")]
         rhizome_social::start(&node);
         site.routes = site.routes.merge(rhizome_gateway::start(&node));
+        site.routes = site.routes.merge(rhizome_links::start(&node));
         if let Err(error) = rhizome_http::start_public(&node, site).await {
             // Otherwise the open identities would stay locked until the process exits.
             node.stop().await;

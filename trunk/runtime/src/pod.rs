@@ -34,6 +34,10 @@ pub(crate) fn register(features: &mut Features, options: &PodOptions) {
     rhizome_site::register(features);
     #[cfg(feature = "hosting")]
     rhizome_gateway::register(features, options);
+    #[cfg(all(feature = "hosting", feature = "console"))]
+    rhizome_links::register(features, options, rhizome_links::Viewer(rhizome_console::asset));
+    #[cfg(all(feature = "hosting", not(feature = "console")))]
+    rhizome_links::register(features, options, rhizome_links::Viewer(|_| None));
     #[cfg(feature = "social")]
     rhizome_social::register(features);
     #[cfg(feature = "social")]

@@ -13,7 +13,10 @@ const GROUPS: &[(&str, &[&str])] = &[
     ),
     (
         "Devices and sharing",
-        &["device", "peer", "identity", "space", "proposal", "app", "mcp", "site", "social"],
+        &[
+            "device", "peer", "identity", "link", "space", "proposal", "app", "mcp", "site",
+            "social",
+        ],
     ),
     ("Backup and recovery", &["backup", "pin", "recovery", "snapshot"]),
     ("This computer", &["run", "stop", "sync", "config", "service", "completions", "uninstall"]),

@@ -47,6 +47,9 @@ pub(crate) enum AdminCommand {
     /// Manage domains and their certificates.
     #[command(subcommand, arg_required_else_help = true)]
     Domain(domain::DomainCommand),
+    /// List and disable tenants' encrypted links.
+    #[command(subcommand, arg_required_else_help = true)]
+    Link(super::link::AdminLinkCommand),
     /// List and take down tenants' public sites.
     #[command(subcommand, arg_required_else_help = true)]
     Site(super::site::admin::AdminSiteCommand),
@@ -192,6 +195,7 @@ impl AdminCommand {
             Self::Domain(command) => command.method(),
             Self::Tenant(TenantCommand::List { .. }) => TenantList::NAME,
             Self::Mirror(command) => command.method(),
+            Self::Link(command) => command.method(),
             Self::Site(command) => command.method(),
             Self::Social(command) => command.method(),
             Self::Storage(command) => command.method(),
@@ -215,6 +219,7 @@ pub(super) async fn perform(command: AdminCommand, context: &Context) -> Result<
         AdminCommand::Signup(command) => signup::perform(command, context).await?,
         AdminCommand::Domain(command) => domain::perform(command, context).await?,
         AdminCommand::Mirror(command) => super::mirror::administer(command, context).await?,
+        AdminCommand::Link(command) => command.perform(context).await?,
         AdminCommand::Site(command) => command.perform(context).await?,
         AdminCommand::Social(command) => command.perform(context).await?,
         AdminCommand::Storage(command) => return storage::perform(command, context).await,

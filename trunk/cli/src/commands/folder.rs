@@ -4,7 +4,7 @@ mod abandon;
 mod expire;
 mod history;
 mod lifecycle;
-mod locate;
+pub(super) mod locate;
 mod mode;
 pub(super) mod sources;
 pub(super) mod time;

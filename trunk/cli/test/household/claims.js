@@ -39,6 +39,10 @@ export const CLAIMS = {
   complete: { says: 'a backup, pin or export that exits with 0 has everything', check: omitted },
   partial: { says: 'one that exits with 9 lacks exactly the paths that it names', check: misnamed },
   local: { says: 'a copy has the files of idle directories, even without a peer', check: omitted },
+  linked: { says: 'a new link has exactly the selected files', check: notLinked },
+  followed: { says: 'a link follows its directory', check: notLinked, isEventual: true },
+  revoked: { says: 'a revoked link is not served', check: stillServed },
+  withdrawn: { says: 'a pending revocation finishes', check: stillServed, isEventual: true },
   private: { says: 'only its readers can read a write', check: leaked },
   recovers: { says: 'when faults stop, status turns green', check: notGreen, isEventual: true },
   advised: { says: 'following the hints ends them', check: stillAdvised, isEventual: true },
@@ -200,6 +204,19 @@ function leaked({ oracle }, { places }) {
   return places.flatMap(([person, root]) =>
     [...readDirectory(root)].flatMap(([path, bytes]) =>
       oracle.leaked(person, bytes).map((it) => `${person}, ${path}: ${oracle.describe(it)}`)));
+}
+
+async function notLinked(_, { expected, served }) {
+  const found = await served().catch(String);
+  if (typeof found === 'string') return [found];
+  const wanted = expected();
+  const paths = [...new Set([...wanted.keys(), ...found.keys()])];
+  return paths.filter((path) => !(found.has(path) && wanted.get(path)?.equals(found.get(path))));
+}
+
+async function stillServed(_, { status }) {
+  const code = await status();
+  return code === 404 ? [] : [`the host responds with ${code}`];
 }
 
 async function notGreen(_, { advance }) {

@@ -15,6 +15,7 @@ import { attach, create, edit, rename, renameDirectory, takeOut } from './edits.
 import { heal, reconnect, scanAndConfirm } from './heal.js';
 import { followHints } from './hints.js';
 import { deleteFolder, renameFolder } from './lifecycle.js';
+import { shareByLink } from './links.js';
 import { receiveOnly, sendOnly, uploadOnly } from './modes.js';
 import { confirm, evict, handOver, nameSingleCopies, sync } from './reports.js';
 import { draft, revert } from './versions.js';
@@ -57,6 +58,7 @@ export const STEPS = {
   backup: { weight: 1, args: ['pod'], run: (world, { pod }) => copy(world, pod, 'backup') },
   pin: { weight: 1, args: ['pod'], run: (world, { pod }) => copy(world, pod, 'pin') },
   export: { weight: 1, args: ['pod'], run: (world, { pod }) => copy(world, pod, 'export') },
+  link: { weight: 1, args: ['pod', 'folder', 'wait'], run: shareByLink },
   leave: { weight: 1, args: [], run: leave },
   heal: { weight: 1, args: [], run: (world) => heal(world).then(() => 'green') },
 };

@@ -93,7 +93,8 @@ export class World {
   }
 
   async newHost(listen) {
-    return (this.pods.host = await this.newPod('host', { host: true, listen }));
+    listen ??= await freeAddress();
+    return (this.pods.host = await this.newPod('host', { host: true, listen, browsers: listen }));
   }
 
   async newComputer(role) {

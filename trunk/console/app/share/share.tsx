@@ -14,6 +14,7 @@ import { Members, revokeInvites } from '../spaces/members.tsx';
 import type { Context, Fields, Space } from '../types.js';
 import { confirmAction } from './confirm.tsx';
 import { copyFile, mayHaveLocation, selectFiles } from './copy-files.ts';
+import { LinkOffer, type LinkTarget, openLinkDialog } from './link.tsx';
 import { moveDocument, readFields } from './move.ts';
 import { listText, otherReaders } from './people.ts';
 import { type Place, covers, placeOf } from './places.ts';
@@ -34,12 +35,15 @@ export async function shareNotes(context: Context, notes: Notes) {
   if (paths.length === 0) throw new Error(`${title} has nothing to share.`);
   const from = await placeOf(backend, notes.space, { app: OWN_APP, path: paths[0] });
   const { space } = from;
+  const isNote = paths.length === 1 && paths[0].startsWith('notes/');
+  const source = { kind: 'note', note: paths[0] } as const;
+  const target = isNote ? { title, source, space: notes.space } : undefined;
   if (space) {
     const stop = (close: () => void) => (
       <Button onClick={() => stopSharing(context, notes, space, close)}>Stop sharing</Button>
     );
     const mayStop = space.role === 'owner' || (await findBinding(context, paths));
-    return showPeople(context, title, space, from.writable && mayStop ? stop : undefined);
+    return showPeople(context, title, space, target, from.writable && mayStop ? stop : undefined);
   }
   if (await findBinding(context, paths)) throw new Error(`Part of ${title} is already shared.`);
   const documents: Fields[] = [];
@@ -49,7 +53,10 @@ export async function shareNotes(context: Context, notes: Notes) {
   const { spaces } = await backend.call('space.list', {});
   const vault = (await folderOfNote(backend, paths[0]))?.name;
   openDialog(context, `Share ${title}`, (close) => (
-    <ShareNotes {...{ notes, from, vault, hasPhotos, spaces, items, close }} />
+    <>
+      <LinkOffer {...{ context, target, close }} />
+      <ShareNotes {...{ notes, from, vault, hasPhotos, spaces, items, close }} />
+    </>
   ));
 }
 
@@ -126,9 +133,10 @@ async function stopSharing(context: Context, notes: Notes, space: Space, close: 
 
 type Actions = (close: () => void) => ComponentChildren;
 
-function showPeople(context: Context, title: string, space: Space, actions?: Actions) {
+function showPeople(context: Context, title: string, space: Space, target?: LinkTarget, actions?: Actions) {
   openDialog(context, `Share ${title}`, (close) => (
     <div class="stack">
+      <LinkOffer {...{ context, target, close }} />
       <p>Shared with everyone in the space “{space.name}”.</p>
       <Members id={space.id} />
       <div class="actions end">
@@ -144,6 +152,8 @@ type Files = { folder: string; path?: string; space?: string };
 /** Copies a private folder, directory or file into a space. For a shared one, manages people. */
 export async function shareFiles(context: Context, { folder, path, space: id }: Files) {
   const { backend, space, writable } = await placeOf(context.backend, id);
+  const source = { kind: 'path', folder, path: path ?? '' } as const;
+  const link = { title: path || 'this folder', source, space: id };
   if (space) {
     const stop = (close: () => void) => (
       <Button onClick={() => withdrawFiles(context, { space, folder, path }, close)}>
@@ -151,10 +161,12 @@ export async function shareFiles(context: Context, { folder, path, space: id }: 
       </Button>
     );
     const mayStop = writable && space.role === 'owner';
-    return showPeople(context, path || 'folder', space, mayStop ? stop : undefined);
+    return showPeople(context, path || 'folder', space, link, mayStop ? stop : undefined);
   }
   const selection = await selectFiles(backend, folder, path);
   const { target, files, omitted, hasNotes } = selection;
+  // A link can include a vault's notes.
+  if (files.length === 0 && hasNotes) return openLinkDialog(context, link);
   if (files.length === 0) throw new Error(`${target} has no files to share.`);
   const { spaces } = await backend.call('space.list', {});
   const items = files.map((file) => `${file.path} (${size(file.entry.bytes)})`);
@@ -163,14 +175,17 @@ export async function shareFiles(context: Context, { folder, path, space: id }: 
     await copyFile(backend, to.backend, selection, files[index]);
   };
   openDialog(context, `Share ${path || target}`, (close) => (
-    <ShareForm title={target} {...{ spaces, items, send, close }}>
-      <Notice tone="plain">
-        This makes a copy in the shared folder “{target}”, which you all see in Files. Later changes
-        to your originals stay private.
-        {omitted > 0 && ' Hidden files and links are left out.'}
-        {hasNotes && ' Share this folder’s notes from Notes.'}
-      </Notice>
-      {files.some((file) => mayHaveLocation(file.path)) && <LocationNotice />}
-    </ShareForm>
+    <>
+      <LinkOffer {...{ context, target: link, close }} />
+      <ShareForm title={target} {...{ spaces, items, send, close }}>
+        <Notice tone="plain">
+          This makes a copy in the shared folder “{target}”, which you all see in Files. Later changes
+          to your originals stay private.
+          {omitted > 0 && ' Hidden files and links are left out.'}
+          {hasNotes && ' Share this folder’s notes from Notes.'}
+        </Notice>
+        {files.some((file) => mayHaveLocation(file.path)) && <LocationNotice />}
+      </ShareForm>
+    </>
   ));
 }

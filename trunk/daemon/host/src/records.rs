@@ -12,6 +12,9 @@ use std::io;
 /// Each lost race is another writer's success, so this many writers can contend for a record.
 const ATTEMPTS_MAX: usize = 256;
 
+/// Concurrent requests of [`each`] in a bucket.
+const PARALLEL_REQUESTS: usize = 16;
+
 /// Reads a record, if it exists.
 ///
 /// # Errors
@@ -51,6 +54,33 @@ pub fn list(node: &Node, prefix: &str) -> Result<Vec<String>, ApiError> {
 /// Fails if the store is unavailable.
 pub fn delete(node: &Node, key: &str) -> Result<(), ApiError> {
     perform("delete", key, || node.records().delete(key))
+}
+
+/// Makes a request for each item: in parallel in a bucket, where each waits for the network.
+///
+/// # Errors
+///
+/// Fails if a request does.
+pub fn each<T: Sync>(
+    node: &Node,
+    items: &[T],
+    request: impl Fn(&T) -> Result<(), ApiError> + Sync,
+) -> Result<(), ApiError> {
+    let request = &request;
+    if node.storage().is_none() || items.len() < 2 {
+        return items.iter().try_for_each(request);
+    }
+    std::thread::scope(|scope| {
+        let mut workers = Vec::new();
+        for share in items.chunks(items.len().div_ceil(PARALLEL_REQUESTS)) {
+            let work = move || share.iter().try_for_each(request);
+            let worker = std::thread::Builder::new().spawn_scoped(scope, work);
+            workers.push(worker.map_err(|it| ApiError::from_error(Problem::INTERNAL, &it))?);
+        }
+        workers.into_iter().try_for_each(|worker| {
+            worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        })
+    })
 }
 
 /// Classifies a storage error. [`Problem::HOST_STORAGE`] is an outage of the bucket; the others can

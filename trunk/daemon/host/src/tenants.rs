@@ -9,7 +9,7 @@ use rhizome_api::{ApiError, Problem, word};
 use rhizome_home::clock;
 use rhizome_home::{IdentityHome, IdentityMeta, Tenancy};
 use rhizome_identity::IdentityId;
-use rhizome_node::quota::{charged_bytes, site_bytes, social_bytes};
+use rhizome_node::quota::{charged_bytes, link_bytes, site_bytes, social_bytes};
 use rhizome_node::storage::TenantChange;
 use rhizome_node::{Node, PodError, Unserved};
 use rhizome_store::INDEX_FOLDER;
@@ -82,7 +82,9 @@ fn describe(node: &Node, home: &IdentityHome) -> Tenant {
         since_ms: Some(tenancy.since_ms).filter(|since| *since > 0),
         heard_ms: if connected > 0 { Some(clock::now_ms()) } else { heard_ms },
         connected,
-        bytes: block_in_place(|| home.stored_bytes() + site_bytes(home) + social_bytes(home)),
+        bytes: block_in_place(|| {
+            home.stored_bytes() + site_bytes(home) + link_bytes(home) + social_bytes(home)
+        }),
         quota_bytes: tenancy.quota_bytes,
         removed_ms: home.removed_ms(),
         domain: crate::domains::of_tenant(node, home),

@@ -14,7 +14,10 @@ mod account;
 mod duplicates;
 mod oversized;
 
-pub use account::{charged_bytes, set_site_bytes, set_social_bytes, site_bytes, social_bytes};
+pub use account::{
+    charged_bytes, link_bytes, set_link_bytes, set_site_bytes, set_social_bytes, site_bytes,
+    social_bytes,
+};
 pub(crate) use duplicates::duplicate_bytes;
 pub(crate) use oversized::oversized_set;
 

@@ -12,6 +12,9 @@ pub const SPACE: &str = "space";
 /// The kind of a published site.
 pub const SITE: &str = "site";
 
+/// The kind of the links on one cloud peer.
+pub const LINK: &str = "link";
+
 /// The kind of a Fediverse account.
 pub const SOCIAL: &str = "social";
 

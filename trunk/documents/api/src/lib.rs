@@ -36,6 +36,7 @@ pub mod holding;
 pub mod identity;
 pub mod import;
 mod known;
+pub mod link;
 pub mod list;
 pub mod log;
 mod method;

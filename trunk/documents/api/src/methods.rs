@@ -2,9 +2,11 @@
 
 mod declare;
 mod folder_rows;
+mod link_rows;
 
 use self::declare::methods;
 use self::folder_rows::with_folder_rows;
+use self::link_rows::with_link_rows;
 use crate::cache::{CacheContents, CacheReadRequest, CacheWriteRequest, CacheWritten};
 use crate::calendar::{RemindersAnswer, RemindersRequest};
 use crate::dav::{DavAccount, DavAddRequest, DavEnableRequest, DavListenRequest, DavListener};
@@ -29,7 +31,7 @@ use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
     list, log, peer, pin, pod, quarantine, recovery, snapshot, status, text,
 };
-use crate::{binding, contact, net, presence, proposal, rules, space};
+use crate::{binding, contact, link, net, presence, proposal, rules, space};
 use crate::{changes, files, folder, gateway, mirror, operations, search, site, social};
 
 with_folder_rows! {

@@ -36,7 +36,8 @@ const EXCLUDED: [&str; 9] = [
 ];
 
 /// The notes that are also copied to the directory.
-const LISTED: [&str; 4] = [DOMAIN_NOTE, DAMAGED_PACKS_NOTE, "site-bytes", "social-bytes"];
+const LISTED: [&str; 5] =
+    [DOMAIN_NOTE, DAMAGED_PACKS_NOTE, "site-bytes", "link-bytes", "social-bytes"];
 
 /// Measures a tenant whose store is on this disk.
 pub(crate) fn usage(home: &IdentityHome) -> Usage {

@@ -5,6 +5,7 @@ import { existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { Rhizome } from '../../../../sdk/js/src/index.js';
+import { statusOf, visit } from '../../../sites/links/test/support.js';
 import { get } from '../../../sites/site/test/support.js';
 import { APP, Fleet, move, skip } from './fleet.js';
 import { CREDENTIALS, Minio, folder, proxy, sign, until } from './servers.js';
@@ -119,6 +120,17 @@ describe('a host on a bucket', { skip }, () => {
       await ana.command(`site publish ${source} --name blog`);
       const origin = `http://blog.localhost:${second.port}`;
       await until('the other node serves the site', async () => (await get(origin)).text === 'Hello');
+    });
+
+    await t.test('a link', async () => {
+      await ana.command('data set menus/a body=Soup');
+      const { id, url } = (await ana.command('link create --note menus/a')).link;
+      const other = url.replace(/:\d+/, `:${second.port}`);
+      assert.equal(String((await visit(other)).files.get('Untitled.md')), 'Soup');
+      await second.command(`admin link disable ${id}`);
+      assert.equal(await statusOf(url), 451);
+      await ana.command(`link revoke ${id}`);
+      assert.equal(await statusOf(other), 404);
     });
 
     await t.test('spaces, handles and proposals', async () => {

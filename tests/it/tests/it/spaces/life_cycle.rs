@@ -27,6 +27,9 @@ impl Scene {
     async fn planted() -> Self {
         let world = World::new();
         let mut cloud = world.host("cloud").await;
+        // Links need a web address.
+        std::fs::create_dir_all(&cloud.dir).unwrap();
+        std::fs::write(cloud.dir.join("config.toml"), "[pod]\nbrowsers = '127.0.0.1:0'").unwrap();
         let (ana, ben, ()) =
             tokio::join!(empty(&world, "laptop"), person(&world, "Ben"), cloud.start());
         ana.create("Ana", DeviceKind::Laptop).await;

@@ -15,15 +15,15 @@ use std::time::Duration;
 const SCAN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A folder and a path in it.
-pub(super) struct Location {
+pub(crate) struct Location {
     /// Routed to the folder's space, if it has one.
-    pub(super) client: Client,
+    pub(crate) client: Client,
     /// For `folder.*` requests with [`Self::key`]. A directory needs no space, so they also work
     /// after the user has left it.
     pub(super) sync_client: Client,
-    pub(super) folder: FolderStatus,
+    pub(crate) folder: FolderStatus,
     /// Empty for the whole folder.
-    pub(super) path: String,
+    pub(crate) path: String,
 }
 
 impl Location {
@@ -37,7 +37,7 @@ impl Location {
     }
 
     /// Resolves a path on disk, a folder's name or id, or `NAME/PATH`.
-    pub(super) async fn of(text: &str, context: &Context) -> Result<Self, ApiError> {
+    pub(crate) async fn of(text: &str, context: &Context) -> Result<Self, ApiError> {
         let client = context.client().await?;
         let folders = client.call::<FolderList>(&Empty {}).await?.0.folders;
         let (folder, path) = find(&folders, text, &working_directory())?;

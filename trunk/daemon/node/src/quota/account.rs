@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 const SITE_BYTES_NOTE: &str = "site-bytes";
+const LINK_BYTES_NOTE: &str = "link-bytes";
 const SOCIAL_BYTES_NOTE: &str = "social-bytes";
 
 /// The tenant that pays for `home`, and its terms. An operator can give a space its own quota.
@@ -27,13 +28,20 @@ pub fn charged_bytes(tenant: &IdentityHome) -> u64 {
     let mut spaces = tenant.sponsored();
     spaces.retain(|space| space.meta().ok().and_then(|meta| meta.tenancy?.quota_bytes).is_none());
     let stores = spaces.iter().chain([tenant]).map(IdentityHome::stored_bytes);
-    stores.sum::<u64>().saturating_add(site_bytes(tenant)).saturating_add(social_bytes(tenant))
+    let outside = [site_bytes(tenant), link_bytes(tenant), social_bytes(tenant)];
+    stores.chain(outside).fold(0, u64::saturating_add)
 }
 
 /// The part of [`charged_bytes`] that published sites use.
 #[must_use]
 pub fn site_bytes(tenant: &IdentityHome) -> u64 {
     noted_bytes(tenant, SITE_BYTES_NOTE)
+}
+
+/// The part of [`charged_bytes`] that links use.
+#[must_use]
+pub fn link_bytes(tenant: &IdentityHome) -> u64 {
+    noted_bytes(tenant, LINK_BYTES_NOTE)
 }
 
 /// The part of [`charged_bytes`] that a fediverse account uses.
@@ -54,6 +62,15 @@ fn noted_bytes(tenant: &IdentityHome, name: &str) -> u64 {
 /// Fails if the tenant's folder cannot be written.
 pub fn set_site_bytes(tenant: &IdentityHome, bytes: u64) -> Result<(), HomeError> {
     note_bytes(tenant, SITE_BYTES_NOTE, bytes)
+}
+
+/// Records the size of a tenant's links.
+///
+/// # Errors
+///
+/// Fails if the tenant's folder cannot be written.
+pub fn set_link_bytes(tenant: &IdentityHome, bytes: u64) -> Result<(), HomeError> {
+    note_bytes(tenant, LINK_BYTES_NOTE, bytes)
 }
 
 /// Records the size of a tenant's fediverse account.

@@ -1,7 +1,7 @@
 //! The `folder.*` rows of the table of methods.
 
 /// Declares the given methods, followed by the `folder.*` methods.
-macro_rules! with_folder_rows { ($($rows:tt)*) => { methods! {
+macro_rules! with_folder_rows { ($($rows:tt)*) => { with_link_rows! {
     $($rows)*
 
     /// Starts to sync a directory on the pod's computer. Supports a dry run.

@@ -143,7 +143,7 @@ impl<'a> Change<'a> {
         let sizes = self.store.manifest(&self.entry.upload.ok_or_else(superseded)?)?;
         // Other uploads may have used the space since this one began.
         self.store.check_space(blocks.iter().map(|(_, bytes)| bytes.len() as u64).sum())?;
-        self.store.each(blocks, |(cid, bytes)| match sizes.get(cid) {
+        rhizome_host::records::each(self.store.node, blocks, |(cid, bytes)| match sizes.get(cid) {
             Some(size) if *size as usize == bytes.len() => self.store.put(cid, bytes),
             Some(_) => Err(unverified(format!("block {cid} has another size than declared"))),
             None => Err(superseded()),

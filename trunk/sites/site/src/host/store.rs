@@ -15,9 +15,6 @@ use std::io;
 
 const ENTRIES: &str = "sites/";
 
-/// Concurrent writes or deletions of one site in a bucket.
-const PARALLEL_REQUESTS: usize = 16;
-
 /// The names of all sites.
 pub(super) fn names(node: &Node) -> Result<Vec<String>, ApiError> {
     Ok(records::list(node, ENTRIES)?.iter().map(|key| key[ENTRIES.len()..].to_owned()).collect())
@@ -56,30 +53,7 @@ impl Store<'_> {
         self,
         cids: impl Iterator<Item = &'a Cid>,
     ) -> Result<(), ApiError> {
-        self.each(&cids.collect::<Vec<_>>(), |cid| self.remove(cid))
-    }
-
-    /// Makes a request for each item: in parallel in a bucket, where each waits for the network.
-    pub(super) fn each<T: Sync>(
-        self,
-        items: &[T],
-        request: impl Fn(&T) -> Result<(), ApiError> + Sync,
-    ) -> Result<(), ApiError> {
-        let request = &request;
-        if self.node.storage().is_none() || items.len() < 2 {
-            return items.iter().try_for_each(request);
-        }
-        std::thread::scope(|scope| {
-            let mut workers = Vec::new();
-            for share in items.chunks(items.len().div_ceil(PARALLEL_REQUESTS)) {
-                let work = move || share.iter().try_for_each(request);
-                let worker = std::thread::Builder::new().spawn_scoped(scope, work);
-                workers.push(worker.map_err(|it| ApiError::from_error(Problem::INTERNAL, &it))?);
-            }
-            workers.into_iter().try_for_each(|worker| {
-                worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-            })
-        })
+        records::each(self.node, &cids.collect::<Vec<_>>(), |cid| self.remove(cid))
     }
 
     /// Refuses to store `bytes` more if tenants would lack the disk space for their writes.

@@ -61,7 +61,7 @@ async fn warnings(node: &Node) -> String {
 }
 
 /// Runs a command without `--yes`, and returns its exit code and all that it printed.
-fn transcript(node: &Node, line: &str) -> (Option<i32>, String) {
+pub fn transcript(node: &Node, line: &str) -> (Option<i32>, String) {
     let words: Vec<_> = line.split(' ').collect();
     let output = block_in_place(|| rhizome(&node.dir, &words).output().unwrap());
     (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())

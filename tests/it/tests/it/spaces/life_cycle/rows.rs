@@ -18,6 +18,8 @@ pub enum Row {
     JoinedSpace,
     BoundDocument,
     Site,
+    /// A link to a note, with its address.
+    Link,
     /// The documents of a Fediverse account. `trunk/fediverse/posting/test` covers its host and its
     /// key.
     SocialPost,
@@ -29,7 +31,7 @@ pub enum Row {
     Album,
 }
 
-pub const ROWS: [Row; 16] = [
+pub const ROWS: [Row; 17] = [
     Row::Document,
     Row::Attachment,
     Row::Groupware,
@@ -41,6 +43,7 @@ pub const ROWS: [Row; 16] = [
     Row::JoinedSpace,
     Row::BoundDocument,
     Row::Site,
+    Row::Link,
     Row::SocialPost,
     Row::File,
     Row::SpaceFile,
@@ -76,6 +79,7 @@ impl Row {
             Self::JoinedSpace => ("space", "Club"),
             Self::BoundDocument => ("space", "Family"),
             Self::Site => ("site", "blog"),
+            Self::Link => ("link", "Links"),
             Self::SocialPost => ("social", "(unpublished)"),
             Self::File => ("folder", "Papers"),
             Self::SpaceFile => ("folder", "Trip/Photos"),
@@ -96,6 +100,7 @@ impl Row {
             (Self::LocalSpace, KitRestore | LocalCopyMissing)
             | (Self::JoinedSpace, BackupRestore | PinRestore)
             | (Self::EvictedFile, HostLost)
+            | (Self::Link, ExportImport | HostLost)
             | (Self::Site, BackupRestore | PinRestore | ExportImport | HostLost) => {
                 Outcome::Reported
             }
@@ -138,6 +143,7 @@ impl Row {
                 let site = folder(scene, name, &[("index.html", b"<p>Hello")]);
                 format!("site publish {site}")
             }
+            Self::Link => "data set menus/1 title=Menu\nlink create --note menus/1".to_owned(),
             Self::SocialPost => format!(
                 "data set profile/me locked=true {SOCIAL}\ndata set posts/1 text=Hi v=new {SOCIAL}"
             ),
@@ -207,6 +213,14 @@ impl Row {
             }
             Self::SocialPost => document(&format!("posts/1 {SOCIAL}")),
             Self::BoundDocument => document("mine/1"),
+            // After a restore without the host, its state is unknown, and the command exits with 9.
+            Self::Link => {
+                let listed = super::events::transcript(&scene.ana, "link list").1;
+                let is_kept = listed.contains("active") || listed.contains("unknown");
+                (is_kept && listed.contains("Menu") && listed.contains('#'))
+                    .then_some(())
+                    .ok_or(listed)
+            }
             // Fails unless the host has a published version.
             Self::Site => command("site history blog").map(drop),
         }
@@ -226,6 +240,7 @@ impl Row {
             | Self::SpaceAttachment
             | Self::WriteRules
             | Self::Site
+            | Self::Link
             | Self::SocialPost
             | Self::File
             | Self::Album

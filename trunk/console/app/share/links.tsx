@@ -1,0 +1,77 @@
+// The screen that lists and revokes links.
+
+import { Badge, Card, Empty, Loaded, Notice, Page, Row } from '../components/blocks.tsx';
+import { Button } from '../components/controls.tsx';
+import { useLive } from '../hooks/load.ts';
+import { usePod } from '../hooks/pod.ts';
+import { dateTime, size } from '../model/format.js';
+import type { Tone } from '../model/safety.js';
+import type { Methods } from '../types.js';
+import { confirmAction } from './confirm.tsx';
+import { copyLink } from './link.tsx';
+
+type Link = Methods['link.revoke']['answer'];
+
+const STATES: Record<Link['state'], [string, Tone]> = {
+  active: ['Active', 'good'],
+  incomplete: ['Upload not finished', 'warn'],
+  expired: ['Expired', 'plain'],
+  exhausted: ['Download limit reached', 'warn'],
+  disabled: ['Disabled by your provider', 'bad'],
+  revoking: ['Still works until your cloud peer is reached', 'warn'],
+  revoked: ['Revoked', 'plain'],
+  lost: ['Lost by your cloud peer', 'bad'],
+  unknown: ['Not checked', 'plain'],
+};
+
+export function Links() {
+  const { backend } = usePod();
+  const state = useLive(() => backend.call('link.list', {}), []);
+  return (
+    <Page title="Links" subtitle="What people without an account can view and download.">
+      <Loaded state={state}>
+        {({ links, unreachable }) => (
+          <>
+            {unreachable.map((peer) => (
+              <Notice key={peer} tone="warn">The links on {peer} cannot be checked right now.</Notice>
+            ))}
+            <Card title="Your links">
+              {links.map((link) => <LinkRow key={link.id} link={link} reload={state.reload} />)}
+              {links.length === 0 && (
+                <Empty icon="links" title="No links" detail="Choose Share on a file, folder or note." />
+              )}
+            </Card>
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function LinkRow({ link, reload }: { link: Link; reload(): Promise<void> }) {
+  const context = usePod();
+  const [{ id, url }, [state, tone]] = [link, STATES[link.state]];
+  const title = link.title || 'A link from another device';
+  const facts = [
+    `Until ${dateTime(link.expires_ms)}`,
+    link.has_password && 'with a password',
+    link.originals && 'with locations',
+    link.traffic_bytes_max > 0 && `${size(link.served_bytes)} downloaded`,
+    link.reason,
+  ];
+  const body = <p>It stops working. Copies that people have downloaded remain.</p>;
+  const revoke = () =>
+    confirmAction(context, { title: `Revoke the link to ${title}?`, submit: 'Revoke', kind: 'danger', body }, async () => {
+      const revoked = await context.backend.call('link.revoke', { id });
+      await reload();
+      if (revoked.state !== 'revoking') return;
+      throw new Error(`The link may still work: ${revoked.reason}. Rhizome keeps trying to end it.`);
+    });
+  return (
+    <Row icon="links" title={title} detail={facts.filter(Boolean).join(' · ')}>
+      <Badge tone={tone}>{state}</Badge>
+      {url && link.state !== 'expired' && <Button label={`Copy the link to ${title}`} onClick={() => copyLink(url)}>Copy</Button>}
+      {link.state !== 'expired' && <Button label={`Revoke the link to ${title}`} onClick={revoke}>Revoke</Button>}
+    </Row>
+  );
+}

@@ -1,0 +1,165 @@
+// Ana shares by link from the console. People without an account open it while her laptop is off.
+
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { readDirectory } from '../../cli/test/household/areas.js';
+import { Tab, skip } from './browser.js';
+import { skip as skipHttps, startHost } from './host.js';
+import { launchFor, newPhone } from './phone.js';
+import { Pod, ROOT, folderWith } from './pod.js';
+import { runSteps } from './steps.js';
+
+const ATTACK = 'document.title=`ran`';
+const NAME = `<img src=x onerror=${ATTACK}>.txt`;
+const located = (name) => readFileSync(join(ROOT, 'trunk/sites/location/fixtures', name));
+const TRIP = {
+  [NAME]: 'A hostile name',
+  'page.html': `<script>${ATTACK}</script>`,
+  'map.svg': `<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9" onload="${ATTACK}"><circle r="9"/></svg>`,
+  'Plan.md': `## Ferry\n\n![[map.svg]] <img src=x onerror=${ATTACK}> [Click](javascript:${ATTACK}) ![](https://static.test/a.png)`,
+  'Scans/scan.bin': randomBytes(1_100_000),
+};
+const PHOTOS = { 'a.jpg': located('located.jpg'), 'b.png': located('located.png'), 'c.webp': located('located.webp') };
+
+const within = (directory, files) => Object.entries(files).map(([path, bytes]) => [`${directory}/${path}`, bytes]);
+const open = (tab, name) => tab.root.getByRole('main').getByRole('link', { name }).first().click();
+
+test('links open without an account', { skip: skip || skipHttps }, async (t) => {
+  const vault = await folderWith('Vault', Object.fromEntries([...within('Trip', TRIP), ...within('Photos', PHOTOS)]));
+  const [host, pod] = await Promise.all([startHost(t, await folderWith('app')), Pod.withIdentity(t)]);
+  await pod.addHost(host.invitation);
+  await pod.run('folder', 'add', vault, '--notes');
+  await pod.run('folder', 'wait', 'Vault');
+  const browser = await launchFor(t, host);
+  const visitors = await Promise.all([1, 2, 3].map(() => newPhone(t, browser, { 'pods.test': host.port })));
+  const steps = [share, threeOpenIt, nothingRuns, isSandboxed, password, album, revoke];
+  await runSteps(t, steps, { browser, pod, vault, visitors });
+  assert.deepEqual(visitors.flatMap(({ errors }) => errors), []);
+});
+
+async function createLink(ana, item, title, password = '') {
+  await (await ana.openDialog(item, `Share ${title}`)).click('Get a link');
+  const form = ana.dialog(`Link to ${title}`);
+  await form.sees('Anyone with the link can see');
+  await form.fill({ 'Password (optional)': password });
+  await form.audit('link-form');
+  await form.click('Create link');
+  const url = await form.field('Link').inputValue();
+  await form.click('Done');
+  return url;
+}
+
+async function share(world) {
+  const { browser, pod, vault } = world;
+  const ana = await Tab.open(browser, pod);
+  await ana.go('Files');
+  await open(ana, /^Vault/);
+  await open(ana, /^Trip/);
+  await ana.sees('page.html');
+  const trip = await createLink(ana, 'Share', 'Trip');
+  await ana.go('Notes');
+  await ana.click(/^Plan/);
+  const note = await createLink(ana, 'Share', 'Plan', 'open sesame');
+  assert.equal(readFileSync(join(vault, 'Trip/Plan.md'), 'utf8'), TRIP['Plan.md']);
+
+  const { id: folder } = (await pod.ask('files.folders')).folders[0];
+  const query = ['data', 'query', `folders/${folder}/versions`, '--app', 'org.rhizome.files'];
+  const versions = (await pod.run(...query)).documents.map(({ fields }) => fields);
+  const members = versions.filter(({ path }) => /^Photos\/[ab]/.test(path));
+  const photos = Object.fromEntries(members.map(({ file, path, sha256 }) => [file, { path, sha256 }]));
+  await pod.ask('data.set', { path: 'photo-albums/a', fields: { v: 1, folder, title: NAME, photos } });
+  for (const { file } of members) {
+    await pod.ask('data.set', { path: `photo-details/${file}`, fields: { v: 1, folder, caption: `<b>${NAME}` } });
+  }
+  const albumUrl = (await pod.run('link', 'create', '--album', NAME)).link.url;
+  await ana.page.close();
+  await pod.stop();
+  Object.assign(world, { trip, note, albumUrl });
+}
+
+async function threeOpenIt({ visitors, trip }) {
+  for (const visitor of visitors) {
+    await visitor.page.goto(trip);
+    await visitor.sees('5 files');
+    const [archive, to] = [await visitor.download('Download all'), await folderWith('unpacked')];
+    execFileSync('python3', ['-m', 'zipfile', '-e', archive, to]);
+    assert.deepEqual(readDirectory(to), new Map(Object.entries(TRIP).map(([path, it]) => [path, Buffer.from(it)])));
+  }
+  await visitors[0].audit('link-folder');
+}
+
+async function nothingRuns({ visitors: [ben] }) {
+  await ben.click(NAME);
+  await ben.sees('A hostile name');
+  await ben.click('Back', 'page.html');
+  await ben.sees(TRIP['page.html']);
+  await ben.click('Back', 'map.svg');
+  await ben.seesImage(ben.root.locator('.preview img[src^="data:"]'));
+  await ben.click('Back', 'Plan.md');
+  await ben.sees('<img src=x');
+  await ben.seesImage(ben.root.locator('article img[src]'));
+  const targets = await ben.root.locator('a, img').evaluateAll((all) => all.map((it) => it.href ?? it.src.slice(0, 5)));
+  assert.deepEqual([targets, await ben.page.title()], [['data:', 'https://static.test/a.png'], 'Shared with you']);
+  await ben.click('Back', 'Scans', 'scan.bin');
+  assert.deepEqual(readFileSync(await ben.download('Download')), TRIP['Scans/scan.bin']);
+}
+
+async function isSandboxed({ visitors: [ben] }) {
+  const refusals = await ben.page.evaluate(() => {
+    const uses = [
+      () => globalThis.localStorage,
+      () => indexedDB.open('rhizome'),
+      () => navigator.storage.getDirectory(),
+      () => navigator.serviceWorker,
+      () => globalThis.caches,
+      () => document.cookie,
+    ];
+    return Promise.all(uses.map((use) => Promise.resolve().then(use).then(() => 'allowed', ({ name }) => name)));
+  });
+  assert.deepEqual(refusals, Array(6).fill('SecurityError'));
+}
+
+async function password({ visitors: [ben], note }) {
+  await ben.page.goto(note);
+  await ben.fill({ Password: 'open says me' });
+  await ben.click('Open');
+  await ben.sees('The password is wrong');
+  assert.doesNotMatch(await ben.root.innerText(), /Plan/);
+  await ben.fill({ Password: 'open sesame' });
+  await ben.click('Open');
+  await ben.sees('Ferry');
+  await ben.seesImage(ben.root.locator('article img[src]'));
+  await ben.audit('link-note');
+}
+
+async function album({ visitors: [ben], albumUrl }) {
+  await ben.page.goto(albumUrl);
+  await ben.sees(NAME);
+  await ben.sees('2 files');
+  for (const at of [0, 1]) await ben.seesImage(ben.root.locator('.tiles img').nth(at));
+  await ben.audit('link-album');
+  await ben.click('a.jpg');
+  await ben.sees(`<b>${NAME}`);
+  await ben.seesImage(ben.root.locator('.preview img'));
+  await ben.audit('link-photo');
+  assert.ok(!readFileSync(await ben.download('Download')).includes('Zermatt'));
+}
+
+async function revoke({ browser, pod, visitors: [, cleo, dan] }) {
+  await pod.start();
+  const ana = await Tab.open(browser, pod);
+  await ana.go('Links');
+  await ana.sees('with a password');
+  await ana.audit('links');
+  await ana.confirm('Revoke the link to Trip', 'Revoke the link to Trip?', 'Revoke');
+  await ana.root.waitFor();
+  await ana.control('Revoke the link to Trip').waitFor({ state: 'detached' });
+  await cleo.click('Download all');
+  await cleo.sees('no longer shared');
+  await dan.page.reload();
+  await dan.sees('no longer shared');
+}

@@ -1,0 +1,138 @@
+// Fetches, verifies and decrypts a link. See docs/format/links.md.
+
+import { type Listing, type Stored, parseListing, parseStored } from './listing.ts';
+
+const CHUNK_BYTES = 1 << 20;
+const PADDING_BYTES = 4096;
+const NONCE_BYTES = 12;
+const TAG_BYTES = 16;
+
+/** A host could otherwise keep the browser busy for hours. */
+const ITERATIONS_MAX = 10_000_000;
+const LISTING_BYTES_MAX = 64 * CHUNK_BYTES;
+
+/** Blocks that are requested ahead of the one being read. */
+const AHEAD = 3;
+
+const REFUSALS: Record<number, string> = {
+  404: 'This is no longer shared, or the address is wrong.',
+  410: 'This link has expired. Ask the sender for a new one.',
+  429: 'This link has reached its download limit. Ask the sender for a new one.',
+  451: 'The operator of this server has disabled this link.',
+};
+const DAMAGED = 'The server sent data that does not belong to this link.';
+const INCOMPLETE = 'The address is incomplete. Copy all of it, including the part after #.';
+
+type Bytes = Uint8Array<ArrayBuffer>;
+
+const encode = (text: string) => new TextEncoder().encode(text);
+const parse = (bytes: Bytes): unknown => JSON.parse(new TextDecoder().decode(bytes));
+const fromBase64 = (text: string) => Uint8Array.from(atob(text), (it) => it.charCodeAt(0));
+const fromHex = (text: string) => Uint8Array.from(text.match(/../g) ?? [], (it) => parseInt(it, 16));
+const toHex = (bytes: Bytes) => Array.from(bytes, (it) => it.toString(16).padStart(2, '0')).join('');
+
+export class Link {
+  #base: string;
+  #id: string;
+  #key: Bytes;
+  #iterations = 0;
+  #sealed: Bytes = new Uint8Array();
+
+  private constructor(address: string) {
+    const { origin, pathname, hash } = new URL(address);
+    const id = /^\/link\/([\da-f]{32})$/.exec(pathname)?.[1];
+    // Messengers may append punctuation.
+    const key = /^#([\w-]{43})/.exec(hash)?.[1];
+    if (!id || !key) throw new Error(INCOMPLETE);
+    [this.#base, this.#id] = [origin + pathname, id];
+    this.#key = fromBase64(key.replaceAll('-', '+').replaceAll('_', '/'));
+  }
+
+  static async open(address: string) {
+    const link = new Link(address);
+    if (!globalThis.crypto?.subtle) throw new Error('This link opens only over HTTPS.');
+    const { v, iterations, listing } = Object(parse(await link.#fetch('head')));
+    if (v !== 1) throw new Error('This link needs a newer viewer than this server has.');
+    const isValid = Number.isInteger(iterations) && iterations >= 0 && iterations <= ITERATIONS_MAX;
+    if (!isValid || typeof listing !== 'string') throw new Error(DAMAGED);
+    [link.#iterations, link.#sealed] = [iterations, fromBase64(listing)];
+    return link;
+  }
+
+  get hasPassword() {
+    return this.#iterations > 0;
+  }
+
+  async listing(password = ''): Promise<Listing> {
+    const stretched = this.hasPassword ? await this.#stretch(password) : [];
+    const key = await derive(this.#key, Uint8Array.from([...encode('head'), ...stretched]));
+    const head = await decrypt(key, this.#id, this.#sealed).catch((cause: unknown) => {
+      throw new Error(this.hasPassword ? 'The password is wrong.' : INCOMPLETE, { cause });
+    });
+    const stored = parseStored(parse(head));
+    if (stored.bytes > LISTING_BYTES_MAX) throw new Error(DAMAGED);
+    return parseListing(JSON.parse(await (await this.read(stored)).text()));
+  }
+
+  async read(stored: Stored, signal?: AbortSignal, onChunk?: (bytes: number) => void) {
+    const parts: Blob[] = [];
+    for await (const chunk of this.chunks(stored, signal)) {
+      // The browser can move a blob to the disk, but not an array.
+      parts.push(new Blob([chunk]));
+      onChunk?.(chunk.length);
+    }
+    return new Blob(parts);
+  }
+
+  /** Yields only verified chunks. */
+  async *chunks(stored: Stored, signal?: AbortSignal) {
+    const [count, pending] = [Math.ceil(stored.bytes / CHUNK_BYTES), [] as Promise<Bytes>[]];
+    for (let number = 0; number < count; number++) {
+      const chunk = this.#chunk(stored, number, signal);
+      // It is awaited below, unless an earlier one fails.
+      chunk.catch(() => {});
+      if (pending.push(chunk) > AHEAD) yield await pending.splice(0, 1)[0];
+    }
+    yield* pending;
+  }
+
+  async #chunk({ key, bytes }: Stored, number: number, signal?: AbortSignal) {
+    const length = Math.min(bytes - number * CHUNK_BYTES, CHUNK_BYTES);
+    const padded = Math.ceil(length / PADDING_BYTES) * PADDING_BYTES;
+    const digest = await derive(fromHex(key), encode(`name ${number}`));
+    const name = `${toHex(digest.slice(0, 16))}-${NONCE_BYTES + padded + TAG_BYTES}`;
+    const block = await this.#fetch(name, signal);
+    const cipher = await derive(fromHex(key), encode('cipher'));
+    const chunk = await decrypt(cipher, name, block).catch(() => undefined);
+    if (chunk?.length !== padded) throw new Error(DAMAGED);
+    return chunk.subarray(0, length);
+  }
+
+  async #stretch(password: string) {
+    const typed = encode(password.normalize('NFC'));
+    const material = await crypto.subtle.importKey('raw', typed, 'PBKDF2', false, ['deriveBits']);
+    const salt = await derive(this.#key, encode('salt'));
+    const terms = { name: 'PBKDF2', hash: 'SHA-256', salt, iterations: this.#iterations };
+    return new Uint8Array(await crypto.subtle.deriveBits(terms, material, 256));
+  }
+
+  async #fetch(name: string, signal?: AbortSignal) {
+    const response = await fetch(`${this.#base}/${name}`, { signal }).catch((cause: unknown) => {
+      throw new Error('The server cannot be reached. Check your connection.', { cause });
+    });
+    if (response.ok) return new Uint8Array(await response.arrayBuffer());
+    throw new Error(REFUSALS[response.status] ?? 'The server cannot send this now. Try again later.');
+  }
+}
+
+async function derive(key: Bytes, message: Bytes) {
+  const algorithm = { name: 'HMAC', hash: 'SHA-256' };
+  const imported = await crypto.subtle.importKey('raw', key, algorithm, false, ['sign']);
+  return new Uint8Array(await crypto.subtle.sign('HMAC', imported, message));
+}
+
+async function decrypt(key: Bytes, context: string, sealed: Bytes) {
+  const imported = await crypto.subtle.importKey('raw', key, 'AES-GCM', false, ['decrypt']);
+  const terms = { name: 'AES-GCM', iv: sealed.subarray(0, NONCE_BYTES), additionalData: encode(context) };
+  return new Uint8Array(await crypto.subtle.decrypt(terms, imported, sealed.subarray(NONCE_BYTES)));
+}

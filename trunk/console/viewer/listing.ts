@@ -1,0 +1,68 @@
+// The listing of a link. Anyone can send a link, so nothing in it is trusted.
+
+const LAYOUTS = ['file', 'folder', 'note', 'album'] as const;
+
+/** An encrypted byte string. */
+export interface Stored {
+  key: string;
+  bytes: number;
+}
+
+export interface SharedFile extends Stored {
+  /** Safe to show, to save and to put in an archive. */
+  path: string;
+  caption: string;
+  /** What a note's text calls this attachment. */
+  target: string;
+  thumbnail?: Stored;
+  preview?: Stored;
+}
+
+export interface Listing {
+  layout: (typeof LAYOUTS)[number];
+  title: string;
+  files: SharedFile[];
+  /** The number of files that the sender's device left out. */
+  omitted: number;
+}
+
+/** Control characters, and those that turn the direction of writing to disguise an extension. */
+const UNSAFE = /[\p{Cc}\p{Bidi_Control}\\]/gu;
+
+const text = (value: unknown) => (typeof value === 'string' ? value : '');
+const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0;
+const invalid = () => new Error('This link is damaged, or needs a newer viewer.');
+
+export const safeName = (name: string) => name.replace(UNSAFE, '_').replaceAll('/', '_');
+
+/** Windows drops trailing dots and spaces, and reads `C:` as a drive. */
+const safePart = (part: string) => safeName(part).replace(/^[. ]*$/, '_').replace(/^([a-z]):/i, '$1_');
+
+export function parseStored(value: unknown): Stored {
+  const { key, bytes } = Object(value);
+  if (!/^[\da-f]{64}$/.test(text(key)) || !isCount(bytes)) throw invalid();
+  return { key, bytes };
+}
+
+function parseFile(value: unknown): SharedFile {
+  const { path, caption, target, thumbnail, preview } = Object(value);
+  return {
+    ...parseStored(value),
+    path: text(path).split('/').map(safePart).join('/'),
+    caption: text(caption),
+    target: text(target),
+    thumbnail: thumbnail ? parseStored(thumbnail) : undefined,
+    preview: preview ? parseStored(preview) : undefined,
+  };
+}
+
+export function parseListing(value: unknown): Listing {
+  const { v, layout, title, files, omitted } = Object(value);
+  if (v !== 1 || !Array.isArray(files)) throw invalid();
+  return {
+    layout: LAYOUTS.find((it) => it === layout) ?? 'folder',
+    title: text(title).replace(UNSAFE, ' ').trim() || 'Shared with you',
+    files: files.map(parseFile),
+    omitted: isCount(omitted) ? omitted : 0,
+  };
+}

@@ -1,0 +1,66 @@
+//! What the methods and the upkeep of one pod tell each other about links.
+
+use crate::protocol::LinkId;
+use rhizome_home::blocking::lock;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
+use tokio::sync::watch;
+
+#[derive(Default)]
+pub(crate) struct Activity {
+    creating: Mutex<BTreeSet<LinkId>>,
+    /// The files that a link cannot include.
+    pub(super) omissions: Notices,
+    /// Why a link lacks recent changes.
+    pub(super) failures: Notices,
+    changes: watch::Sender<()>,
+}
+
+#[derive(Default)]
+pub(super) struct Notices(Mutex<BTreeMap<LinkId, String>>);
+
+impl Notices {
+    pub(super) fn get(&self, id: &LinkId) -> Option<String> {
+        lock(&self.0).get(id).cloned()
+    }
+
+    pub(super) fn set(&self, id: &LinkId, notice: Option<String>) {
+        let mut notices = lock(&self.0);
+        notices.remove(id);
+        notices.extend(notice.map(|text| (id.clone(), text)));
+    }
+}
+
+/// Marks a link as being created, until it is dropped.
+pub(super) struct Creating<'a> {
+    activity: &'a Activity,
+    id: LinkId,
+}
+
+impl Activity {
+    /// Returns `None` if another request is creating the link.
+    pub(super) fn begin(&self, id: &LinkId) -> Option<Creating<'_>> {
+        let is_first = lock(&self.creating).insert(id.clone());
+        is_first.then(|| Creating { activity: self, id: id.clone() })
+    }
+
+    pub(super) fn is_creating(&self, id: &LinkId) -> bool {
+        lock(&self.creating).contains(id)
+    }
+
+    /// Wakes the upkeep.
+    pub(super) fn announce(&self) {
+        self.changes.send_replace(());
+    }
+
+    pub(super) fn changes(&self) -> watch::Receiver<()> {
+        self.changes.subscribe()
+    }
+}
+
+impl Drop for Creating<'_> {
+    fn drop(&mut self) {
+        lock(&self.activity.creating).remove(&self.id);
+        self.activity.announce();
+    }
+}

@@ -1,0 +1,114 @@
+//! `link.list` and `link.revoke`.
+
+use super::activity::Activity;
+use super::client::Client;
+use super::holdings::HOST_GONE;
+use super::record::Record;
+use crate::protocol::{Request, Status};
+use futures_util::future::join_all;
+use rhizome_api::link::{Link, LinkIdRequest, LinkState, LinksAnswer};
+use rhizome_api::{ApiError, Problem};
+use rhizome_home::clock;
+use rhizome_node::Caller;
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// How long an expired link stays in the list.
+const LISTED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
+
+/// How long a user waits for a host, also behind an upload.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
+
+async fn in_time<T>(
+    client: &Client,
+    request: impl Future<Output = Result<T, ApiError>>,
+) -> Result<T, ApiError> {
+    timeout(RESPONSE_TIMEOUT, request).await.map_err(|_| client.unreachable())?
+}
+
+pub(crate) async fn list(caller: &Caller) -> Result<LinksAnswer, ApiError> {
+    let (node, identity) = (caller.node(), caller.person()?);
+    let (clients, mut answer) = (Client::all(node, &identity).await?, LinksAnswer::default());
+    let listed = join_all(clients.iter().map(|client| in_time(client, client.list()))).await;
+    let (mut statuses, mut responded) = (Vec::new(), Vec::new());
+    for (client, result) in clients.iter().zip(listed) {
+        match result {
+            Ok(found) => {
+                statuses.extend(found);
+                responded.push(client.id());
+            }
+            // A host that does not support links serves none.
+            Err(error) if error.id == Problem::PEER_VERSION.id => {}
+            Err(_) => answer.unreachable.push(client.name.clone()),
+        }
+    }
+    for record in Record::all(&identity)? {
+        let status = statuses.iter().position(|it| it.id == record.id);
+        let status = status.map(|at| statuses.swap_remove(at));
+        let is_live = clients.iter().any(|client| client.id() == record.host);
+        let is_old = record.expires_ms.saturating_add(LISTED_MS) < clock::now_ms();
+        let is_gone = responded.contains(&record.host) || record.deleted || !is_live;
+        if status.is_none() && (is_old || (record.revoked && is_gone)) {
+            continue;
+        }
+        let is_lost = responded.contains(&record.host);
+        let absent = if is_lost { LinkState::Lost } else { LinkState::Unknown };
+        let mut link = record.describe(status, absent);
+        let Activity { failures, omissions, .. } = node.state();
+        let notice = failures.get(&record.id).or_else(|| omissions.get(&record.id));
+        link.reason = link.reason.or((!is_live).then(|| HOST_GONE.to_owned())).or(notice);
+        answer.links.push(link);
+    }
+    // Their records have not arrived, or are newer than a restored backup.
+    answer.links.extend(statuses.into_iter().map(Status::describe));
+    answer.links.sort_by_key(|link| std::cmp::Reverse(link.created_ms));
+    Ok(answer)
+}
+
+pub(crate) async fn revoke(caller: &Caller, request: LinkIdRequest) -> Result<Link, ApiError> {
+    let (node, identity, prefix) = (caller.node(), caller.person()?, request.id.as_str());
+    let (clients, mut records) = (Client::all(node, &identity).await?, Record::all(&identity)?);
+    records.retain(|record| !prefix.is_empty() && record.id.as_str().starts_with(prefix));
+    let record = match &mut records[..] {
+        [] => return revoke_unrecorded(&clients, prefix).await,
+        [record] => record,
+        _ => return Err(ambiguous(prefix)),
+    };
+    record.mark_revoked(&identity).await?;
+    let result = match clients.iter().find(|client| client.id() == record.host) {
+        Some(client) => withdraw(client, record).await.map_err(|error| error.message),
+        None => Err(format!("{HOST_GONE}, and deletes the link once it learns that")),
+    };
+    node.state::<Activity>().announce();
+    let link = record.describe(None, LinkState::Revoking);
+    Ok(Link { reason: result.err().filter(|_| link.state == LinkState::Revoking), ..link })
+}
+
+/// Has the host delete a revoked link, and records that it did.
+pub(super) async fn withdraw(client: &Client, record: &mut Record) -> Result<(), ApiError> {
+    let request = Request::Revoke { id: record.id.clone() };
+    in_time(client, client.call::<()>(&request, &[])).await?;
+    record.mark_deleted(&client.identity).await
+}
+
+/// Without a record, nothing could finish later, so an unreachable host is an error.
+async fn revoke_unrecorded(clients: &[Client], prefix: &str) -> Result<Link, ApiError> {
+    let mut found = Vec::new();
+    for client in clients.iter().filter(|_| !prefix.is_empty()) {
+        let statuses = in_time(client, client.list()).await?.into_iter();
+        let matching = statuses.filter(|status| status.id.as_str().starts_with(prefix));
+        found.extend(matching.map(|status| (client, status)));
+    }
+    let (client, status) = match &found[..] {
+        [] => return Err(crate::unknown(prefix).hint("rhizome link list")),
+        [only] => only.clone(),
+        _ => return Err(ambiguous(prefix)),
+    };
+    in_time(client, client.call::<()>(&Request::Revoke { id: status.id.clone() }, &[])).await?;
+    Ok(Link { state: LinkState::Revoked, stored_bytes: 0, ..status.describe() })
+}
+
+fn ambiguous(prefix: &str) -> ApiError {
+    let message = format!("several links have an id that starts with `{prefix}`");
+    ApiError::new(Problem::USAGE, message).hint("rhizome link list")
+}

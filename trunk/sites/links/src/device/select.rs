@@ -1,0 +1,182 @@
+//! Finds the files that a link's source has now. A source that was deleted has none.
+
+use super::contents::Contents;
+use super::documents;
+use crate::listing::Layout;
+use rhizome_api::link::{LinkSource, LinkedFile};
+use rhizome_api::{ApiError, Problem};
+use rhizome_files::{Folder, FolderId, Kind, Version, is_hidden};
+use rhizome_handlers::files::{Versions, find_folder, parse_scope, stored_folder};
+use rhizome_node::Identity;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Keeps the record of a selection within the size of a document.
+const FILES_MAX: usize = 2_000;
+
+/// A file as visitors get it.
+pub(super) struct Item {
+    pub(super) path: String,
+    pub(super) contents: Contents,
+    pub(super) caption: Option<String>,
+    pub(super) target: Option<String>,
+    pub(super) thumbnail: Option<Contents>,
+    pub(super) preview: Option<Contents>,
+}
+
+impl Item {
+    pub(super) fn new(path: String, contents: Contents) -> Self {
+        Self { path, contents, caption: None, target: None, thumbnail: None, preview: None }
+    }
+}
+
+pub(super) struct Selection {
+    pub(super) layout: Layout,
+    pub(super) title: String,
+    pub(super) items: Vec<Item>,
+    /// The number of hidden files and symbolic links that were left out.
+    pub(super) hidden: u64,
+}
+
+impl Selection {
+    pub(super) fn empty() -> Self {
+        Self::new(Layout::Folder, String::new(), Vec::new())
+    }
+
+    /// Numbers the items that have the path of an earlier one.
+    pub(super) fn new(layout: Layout, title: String, mut items: Vec<Item>) -> Self {
+        let (mut taken, mut numbers) = (BTreeSet::new(), BTreeMap::new());
+        for item in &mut items {
+            let wanted = item.path.clone();
+            let dot = wanted.rfind('.').filter(|at| !wanted[*at..].contains('/'));
+            let (stem, extension) = wanted.split_at(dot.unwrap_or(wanted.len()));
+            while !taken.insert(item.path.clone()) {
+                let number = numbers.entry(wanted.clone()).and_modify(|it| *it += 1).or_insert(2);
+                item.path = format!("{stem} ({number}){extension}");
+            }
+        }
+        Self { layout, title, items, hidden: 0 }
+    }
+
+    /// Reads the index, which blocks. `source` must come from [`pin`].
+    pub(super) fn of(replica: &Identity, source: &LinkSource) -> Result<Self, ApiError> {
+        match source {
+            LinkSource::Path { folder, path } => directory(replica, folder, path),
+            LinkSource::Files { files } => chosen(replica, files),
+            LinkSource::Note { note } => documents::note(replica, note),
+            LinkSource::Album { album } => documents::album(replica, album),
+        }
+    }
+}
+
+/// Replaces names with ids. A link to a file then follows it through renames, and never shows
+/// another file that takes its path.
+pub(super) fn pin(replica: &Identity, source: &LinkSource) -> Result<LinkSource, ApiError> {
+    let find = |name: &str| {
+        let error = ApiError::new(Problem::FILE_NOT_FOUND, format!("no folder is named `{name}`"));
+        find_folder(replica, name)?.ok_or_else(|| error.hint("rhizome folder list"))
+    };
+    Ok(match source {
+        LinkSource::Path { folder, path } => {
+            let (folder, path) = (find(folder)?, parse_scope(path)?);
+            let (id, path) = (folder.id().to_string(), path.map(|it| it.to_string()));
+            let path = path.unwrap_or_default();
+            let files = Files::of(replica, &id)?;
+            let file = files.versions.iter().find(|it| it.path.as_str() == path);
+            let mut notes = documents::vault_notes(replica, &folder)?;
+            match (notes.remove(&path), file) {
+                (Some((note, _)), _) => LinkSource::Note { note },
+                (None, Some(version)) => {
+                    let file = LinkedFile { folder: id, file: version.file.to_string() };
+                    LinkSource::Files { files: vec![file] }
+                }
+                (None, None) => LinkSource::Path { folder: id, path },
+            }
+        }
+        LinkSource::Files { files } if files.len() > FILES_MAX => {
+            let message = format!("a link can name {FILES_MAX} files");
+            return Err(ApiError::new(Problem::TOO_LARGE, message).hint("share an album instead"));
+        }
+        LinkSource::Files { files } => {
+            let pin = |LinkedFile { folder, file }: &LinkedFile| {
+                Ok(LinkedFile { folder: find(folder)?.id().to_string(), file: file.clone() })
+            };
+            LinkSource::Files { files: files.iter().map(pin).collect::<Result<_, ApiError>>()? }
+        }
+        LinkSource::Note { .. } => source.clone(),
+        LinkSource::Album { album } => {
+            LinkSource::Album { album: documents::album_id(replica, album)? }
+        }
+    })
+}
+
+/// The current files and symbolic links of a folder, the newest version first.
+pub(super) struct Files {
+    id: FolderId,
+    folder: Option<Folder>,
+    pub(super) versions: Vec<Version>,
+}
+
+impl Files {
+    pub(super) fn of(replica: &Identity, id: &str) -> Result<Self, ApiError> {
+        let invalid = || ApiError::new(Problem::INVALID, format!("`{id}` is not a folder id"));
+        let id = id.parse().map_err(|_| invalid())?;
+        let folder = stored_folder(replica, id)?.filter(|folder| !folder.is_deleted());
+        let mut versions = Vec::new();
+        if folder.is_some() {
+            Versions::new(replica, id).each(&mut |version| {
+                let is_wanted = |it: &Version| it.is_current() && it.kind != Kind::Directory;
+                versions.extend(version.ok().filter(is_wanted));
+            })?;
+        }
+        versions.sort_by_key(|version| std::cmp::Reverse((version.from_ms, version.id)));
+        Ok(Self { id, folder, versions })
+    }
+
+    /// The regular files, by a key. Of several, the newest counts.
+    pub(super) fn by(&self, key: impl Fn(&Version) -> String) -> BTreeMap<String, &Version> {
+        let files = self.versions.iter().rev().filter(|version| version.kind == Kind::File);
+        files.map(|version| (key(version), version)).collect()
+    }
+
+    pub(super) fn item(&self, path: &str, version: &Version) -> Item {
+        let stored = |blob| Contents::Version { folder: self.id, version: version.id, blob };
+        let contents = version.content.clone().map_or(Contents::Inline(Default::default()), stored);
+        Item::new(path.to_owned(), contents)
+    }
+}
+
+fn directory(replica: &Identity, folder: &str, path: &str) -> Result<Selection, ApiError> {
+    let files = Files::of(replica, folder)?;
+    let Some(folder) = &files.folder else { return Ok(Selection::empty()) };
+    let prefix = if path.is_empty() { String::new() } else { format!("{path}/") };
+    let mut items = BTreeMap::new();
+    for (path, version) in files.by(|version| version.path.to_string()) {
+        items.extend(path.strip_prefix(&prefix).map(|it| (it.to_owned(), files.item(it, version))));
+    }
+    for (path, (_, contents)) in documents::vault_notes(replica, folder)? {
+        let Some(path) = path.strip_prefix(&prefix) else { continue };
+        items.insert(path.to_owned(), Item::new(path.to_owned(), contents));
+    }
+    let is_symlink =
+        |it: &&Version| it.kind == Kind::Symlink && it.path.as_str().starts_with(&prefix);
+    let found = items.len() + files.versions.iter().filter(is_symlink).count();
+    let items = Vec::from_iter(items.into_values().filter(|item| !is_hidden(&item.path)));
+    let title = path.rsplit('/').next().filter(|it| !it.is_empty()).unwrap_or(folder.name.as_str());
+    let hidden = (found - items.len()) as u64;
+    Ok(Selection { hidden, ..Selection::new(Layout::Folder, title.to_owned(), items) })
+}
+
+fn chosen(replica: &Identity, chosen: &[LinkedFile]) -> Result<Selection, ApiError> {
+    let mut items = Vec::new();
+    for folder in BTreeSet::from_iter(chosen.iter().map(|it| &it.folder)) {
+        let files = Files::of(replica, folder)?;
+        let mut by_id = files.by(|version| version.file.to_string());
+        for file in chosen.iter().filter(|it| it.folder == *folder) {
+            items.extend(by_id.remove(&file.file).map(|it| files.item(it.path.name(), it)));
+        }
+    }
+    Ok(match (chosen.len(), items.first()) {
+        (1, Some(item)) => Selection::new(Layout::File, item.path.clone(), items),
+        _ => Selection::new(Layout::Folder, "Shared files".to_owned(), items),
+    })
+}

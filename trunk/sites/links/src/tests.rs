@@ -1,0 +1,69 @@
+//! The formats of version 1. `trunk/console/test/link-viewer.test.js` opens the same link.
+
+use crate::cipher::{CHUNK_BYTES, HeadKey, Key, Object};
+use crate::device::record::Record;
+use crate::host::entry::Entry;
+use crate::host::store::Usage;
+use crate::listing::{Layout, Listed, Listing};
+use crate::protocol::{BLOCKS_MAX, BlockName, LinkId, Request, from_frame, to_frame};
+use data_encoding::{BASE64, BASE64URL_NOPAD};
+use serde_json::{Value, json};
+
+#[test]
+fn a_link_is_encrypted_as_in_version_1() {
+    let (id, key, password) = (LinkId::of("tenant", Key([1; 32])), Key([2; 32]), "cafe\u{301} 1");
+    let (contents, object) = (b"Hello".to_vec(), Object { key: Key([3; 32]), bytes: 5 });
+    let (path, caption) = ("a/b.txt".to_owned(), Some("Tea".to_owned()));
+    let file = Listed { path, object, caption, target: None, thumbnail: None, preview: None };
+    let listed =
+        Listing { v: 1, layout: Layout::Folder, title: "A", files: vec![&file], omitted: 0 };
+    let listed = listed.to_bytes();
+    let listing = Object { key: Key([4; 32]), bytes: listed.len() as u64 };
+    let block = |object: Object, chunk| BASE64.encode(&object.encrypt(0, [5; 12], chunk));
+    let link = json!({
+        "id": id,
+        "key": BASE64URL_NOPAD.encode(&key.0),
+        "password": password,
+        "head": HeadKey::new(key, Some(password)).head(&id, [6; 12], listing),
+        "blocks": {
+            object.block(0).as_str(): block(object, contents),
+            listing.block(0).as_str(): block(listing, listed),
+        },
+    });
+    rhizome_fixture::check("link-v1.json", format!("{link:#}\n").as_bytes());
+}
+
+#[test]
+fn records_and_requests_of_version_1_are_read() {
+    let stored: Value = serde_json::from_str(include_str!("../fixtures/records-v1.json")).unwrap();
+    assert_eq!(json!(Record::from_json(stored["keyring"].clone()).unwrap()), stored["keyring"]);
+    let entry: Entry = serde_json::from_value(stored["entry"].clone()).unwrap();
+    assert_eq!(json!(entry), stored["entry"]);
+    let usage: Usage = serde_json::from_value(stored["usage"].clone()).unwrap();
+    assert_eq!(json!(usage), stored["usage"]);
+    for body in stored["requests"].as_array().unwrap() {
+        let frame = to_frame(body, b"\nblocks");
+        let (request, blocks) = from_frame::<Request>(&frame).unwrap();
+        assert_eq!((&json!(request), blocks), (body, &b"\nblocks"[..]));
+    }
+    assert!(from_frame::<Request>(br#"{"v": 2, "body": "list"}"#).is_err());
+}
+
+#[test]
+fn names_cannot_leave_their_folder_or_lie_about_a_length() {
+    let name = "0123456789abcdef".repeat(2);
+    assert_eq!(BlockName::try_from(format!("{name}-4124")).unwrap().bytes(), 4124);
+    for length in ["", "0", "04124", "+4124", "4124/..", "1048605", "-1"] {
+        assert!(BlockName::try_from(format!("{name}-{length}")).is_err(), "{length}");
+    }
+    for id in ["", "..", &name[1..], &name.to_uppercase(), &format!("{name}/a")] {
+        assert!(LinkId::try_from(id.to_owned()).is_err(), "{id}");
+    }
+    assert_ne!(LinkId::of("ana", Key([1; 32])), LinkId::of("ben", Key([1; 32])));
+}
+
+#[test]
+fn the_largest_commit_fits_a_frame() {
+    let full = Object { key: Key([1; 32]), bytes: CHUNK_BYTES as u64 }.block(0);
+    assert!((full.as_str().len() as u64 + 3) * BLOCKS_MAX + 2048 < 4 << 20);
+}

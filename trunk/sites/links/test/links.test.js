@@ -1,0 +1,228 @@
+// Links on a real host, created and revoked with commands.
+
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { readFileSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { Clock } from '../../../cli/test/clock.js';
+import { readDirectory } from '../../../cli/test/household/areas.js';
+import { attempt, run } from '../../../cli/test/household/commands.js';
+import { Pod, ROOT, folderWith, until } from '../../../console/test/pod.js';
+import { runSteps } from '../../../console/test/steps.js';
+import { MIB, startHost, tenant } from '../../site/test/support.js';
+import { statusOf, visit } from './support.js';
+
+const located = (name) => readFileSync(join(ROOT, 'trunk/sites/location/fixtures', name));
+const FILM = randomBytes(2 * MIB + 5);
+const FILES = {
+  'Diary.md': 'A private diary',
+  'tax.txt': 'A private tax return',
+  'Trip 2/other.txt': 'A private neighbour',
+  'Trip/.env': 'A private token',
+  'Trip/Plan.md': 'Take the ferry ![[map.svg]] [[Diary]]',
+  'Trip/map.svg': '<svg/>',
+  'Trip/empty.txt': '',
+  'Trip/raw/film.bin': FILM,
+  'Photos/a.jpg': located('located.jpg'),
+  'Photos/b.mp4': located('located.mp4'),
+  'Photos/c.dng': 'II*\0Zermatt',
+};
+
+test('links', async (t) => {
+  const [clock, host] = [await Clock.start(), await startHost(t)];
+  const ana = await tenant(t, host, 'Ana', '--quota', '24MiB');
+  const vault = await folderWith('Vault', FILES);
+  symlinkSync('../tax.txt', join(vault, 'Trip/symlink.txt'));
+  await run(ana, 'folder add --notes', vault);
+  await run(ana, 'folder wait Vault');
+  const create = async (path, ...flags) => (await run(ana, 'link create', join(vault, path), ...flags)).link;
+  const listed = async ({ id }) => (await run(ana, 'link list')).links.find((it) => it.id === id);
+  const blocks = ({ id }) => {
+    const data = join(host.dir, 'records/link-data');
+    return [...readDirectory(join(data, readdirSync(data)[0], id)).keys()];
+  };
+  const steps = [
+    aDirectoryAndNothingElse, followsItsSource, aFileIsFollowedThroughRenames, passwords, locations,
+    aSpace, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry,
+  ];
+  await runSteps(t, steps, { clock, host, ana, vault, create, listed, blocks });
+});
+
+const shows = (link, expected) =>
+  until(`the link shows ${expected}`, async () => {
+    // A visit during an update may find a block deleted.
+    const visited = await visit(link.url).catch(() => undefined);
+    return String([...(visited?.files.keys() ?? ['?'])]) === String(expected) && visited;
+  });
+
+async function aDirectoryAndNothingElse(world) {
+  const { host, create, blocks } = world;
+  const [trip, note] = [await create('Trip'), await create('Trip/Plan.md')];
+  assert.equal(trip.expires_ms - trip.created_ms, 30 * 86_400_000);
+  const { files } = await visit(trip.url);
+  const paths = ['Plan.md', 'empty.txt', 'map.svg', 'raw/film.bin'];
+  assert.deepEqual(files, new Map(paths.map((path) => [path, Buffer.from(FILES[`Trip/${path}`])])));
+  assert.deepEqual([...(await visit(note.url)).files.keys()], ['Plan.md', 'map.svg']);
+  // The host holds one block for each chunk and one for the listing, and no other link's.
+  assert.equal(blocks(trip).length, 6);
+  for (const name of blocks(note)) {
+    assert.deepEqual([await statusOf(note.url, name), await statusOf(trip.url, name)], [200, 404]);
+  }
+  assert.equal(await statusOf(trip.url, `..%2f${note.id}%2f${blocks(note)[0]}`), 404);
+  await assert.rejects(visit(`${trip.url.split('#')[0]}#${note.url.split('#')[1]}`), /incomplete/);
+  const stored = Buffer.concat([...readDirectory(join(host.dir, 'records')).values()]);
+  for (const secret of ['ferry', 'Plan.md', 'Trip', trip.url.split('#')[1], FILM.subarray(0, 32)]) {
+    assert.ok(!stored.includes(secret));
+  }
+  Object.assign(world, { trip, note });
+}
+
+async function followsItsSource({ vault, create, trip, note, blocks }) {
+  const frozen = await create('Trip/Plan.md', '--snapshot');
+  const { link, listing } = await visit(trip.url);
+  writeFileSync(join(vault, 'Trip/Plan.md'), 'Take the train');
+  writeFileSync(join(vault, 'Trip/new.txt'), 'New');
+  rmSync(join(vault, 'Trip/raw/film.bin'));
+  await shows(trip, ['Plan.md', 'empty.txt', 'map.svg', 'new.txt']);
+  const text = async ({ url }) => String((await visit(url).catch(() => undefined))?.files.get('Plan.md'));
+  await until('the note is updated', async () => (await text(note)) === 'Take the train');
+  await until('the deleted file is gone', async () => blocks(trip).length === 4);
+  await assert.rejects(link.read(listing.files.at(-1)), /no longer shared/);
+  assert.match(await text(frozen), /ferry/);
+}
+
+async function aFileIsFollowedThroughRenames({ ana, vault, create }) {
+  writeFileSync(join(vault, 'lease.txt'), 'A lease');
+  const link = await create('lease.txt');
+  await ana.ask('files.move', { folder: 'Vault', path: 'lease.txt', to: 'old.txt' });
+  await ana.ask('files.put', { folder: 'Vault', path: 'lease.txt', data: btoa('Private') });
+  assert.equal(String((await shows(link, ['old.txt'])).files.get('old.txt')), 'A lease');
+  await ana.ask('files.delete', { folder: 'Vault', path: 'old.txt' });
+  await shows(link, []);
+}
+
+async function passwords({ create }) {
+  const file = join(await folderWith('secret', { password: 'two  words\n' }), 'password');
+  const { url } = await create('Trip/map.svg', '--password-file', file);
+  for (const wrong of ['', 'two words']) await assert.rejects(visit(url, wrong), /password is wrong/);
+  assert.equal((await visit(url, 'two  words')).listing.title, 'map.svg');
+}
+
+async function locations({ ana, vault, create }) {
+  const { code, data } = await attempt(ana, 'link create Vault/Photos');
+  assert.deepEqual([code, data.files, data.omitted.map(({ path }) => path)], [9, 2, ['c.dng']]);
+  const { files, listing } = await visit(data.link.url);
+  assert.deepEqual([[...files.keys()], listing.omitted], [['a.jpg', 'b.mp4'], 1]);
+  for (const bytes of files.values()) assert.ok(!bytes.includes('Zermatt'));
+  const originals = await visit((await create('Photos', '--originals')).url);
+  assert.deepEqual(originals.files, readDirectory(join(vault, 'Photos')));
+  assert.deepEqual(originals.files.get('a.jpg'), FILES['Photos/a.jpg']);
+}
+
+async function aSpace({ ana }) {
+  await run(ana, 'space create Club');
+  const minutes = await folderWith('Minutes', { 'may.txt': 'May', 'private.txt': 'Private' });
+  await run(ana, 'folder add --space Club', minutes);
+  const { link } = await run(ana, 'link create', minutes);
+  renameSync(join(minutes, 'private.txt'), join(minutes, 'june.txt'));
+  await shows(link, ['june.txt', 'may.txt']);
+
+  const space = 'Club';
+  const { id: folder } = (await ana.ask('files.folders', { space })).folders[0];
+  const { sha256 } = await ana.ask('files.stat', { space, folder, path: 'may.txt' });
+  const album = { v: 1, folder, title: 'Best', photos: { ['0'.repeat(32)]: { path: 'may.txt', sha256 } } };
+  await ana.ask('data.set', { space, path: 'photo-albums/best', fields: album });
+  await shows((await run(ana, 'link create --album Best --space Club')).link, ['may.txt']);
+}
+
+async function badInput({ ana }) {
+  const before = (await run(ana, 'link list')).links.length;
+  for (const [line, code, message] of [
+    ['link create Vault/missing', 5, /no file to share/],
+    ['link create --note notes/missing', 5, /no file to share/],
+    ['link create --album missing', 5, /no album/],
+    ['link revoke ffffffffffff', 5, /no link has the id/],
+    ['admin link list', 6, /not a host/],
+  ]) {
+    const result = await attempt(ana, line);
+    assert.deepEqual([result.code, message.test(result.output)], [code, true], result.report);
+  }
+  await assert.rejects(ana.run('link', 'create', 'Vault/Photos/c.dng'), { code: 2, stdout: /--originals/ });
+  await assert.rejects(ana.run('link', 'create', 'Vault', '--expires', '0s'), { code: 2 });
+  assert.equal((await run(ana, 'link create Vault/Trip --dry-run')).files, 4);
+  assert.equal((await run(ana, 'link list')).links.length, before);
+}
+
+async function quota({ host, ana, vault, create }) {
+  const used = async () => (await run(host, 'admin tenant list')).tenants.find(({ label }) => label === 'Ana').bytes;
+  writeFileSync(join(vault, 'big.bin'), randomBytes(8 * MIB));
+  await run(ana, 'folder wait Vault');
+  await run(ana, 'data settle --level copied');
+  const [before, { id }] = [await used(), await create('big.bin')];
+  assert.ok((await used()) >= before + 8 * MIB);
+  const refused = await attempt(ana, 'link create Vault/big.bin');
+  assert.deepEqual([refused.code, /needs 8.*quota leaves/.test(refused.output)], [10, true], refused.report);
+  assert.ok((await run(host, 'admin link list')).links.every(({ state }) => state === 'active'));
+  await run(ana, 'link revoke', id);
+  assert.ok((await used()) < before + MIB);
+}
+
+async function trafficCap({ create, listed }) {
+  const link = await create('tax.txt', '--traffic', '8KiB');
+  await visit(link.url);
+  await assert.rejects(visit(link.url), /download limit/);
+  assert.equal((await listed(link)).state, 'exhausted');
+}
+
+async function operator({ host, trip, listed, blocks }) {
+  await run(host, 'admin link disable --reason spam', trip.url);
+  assert.deepEqual([await statusOf(trip.url), await statusOf(trip.url, blocks(trip)[0])], [451, 451]);
+  const { state, reason } = await listed(trip);
+  assert.deepEqual([state, reason], ['disabled', 'spam']);
+  const seen = JSON.stringify([await run(host, 'admin link list'), await run(host, 'admin audit')]);
+  assert.ok(seen.includes('admin.link.disable') && !seen.includes(trip.url.split('#')[1]) && !seen.includes('Trip'));
+  await run(host, 'admin link enable', trip.id);
+  await visit(trip.url);
+}
+
+async function revoking({ ana, vault, trip, listed, blocks }) {
+  const { link, listing } = await visit(trip.url);
+  assert.equal((await run(ana, 'link revoke', trip.id.slice(0, 8))).state, 'revoked');
+  await assert.rejects(link.read(listing.files[0]), /no longer shared/);
+  assert.deepEqual([await statusOf(trip.url), blocks(trip), await listed(trip)], [404, [], undefined]);
+  assert.equal(readFileSync(join(vault, 'Trip/new.txt'), 'utf8'), 'New');
+}
+
+async function revokingOffline({ host, ana, note, listed }) {
+  await host.stop();
+  const { code, data } = await attempt(ana, 'link revoke', note.url);
+  assert.deepEqual([code, data.state], [7, 'revoking']);
+  assert.match(JSON.stringify((await ana.ask('status')).warnings), /still works until/);
+  await ana.stop();
+  await host.start();
+  assert.equal(await statusOf(note.url), 200);
+  await ana.start();
+  await until('the pod finishes it', async () => (await statusOf(note.url)) === 404);
+  assert.equal(await listed(note), undefined);
+}
+
+async function expiry({ clock, ana, create, listed, blocks }) {
+  const [short, long] = [await create('tax.txt', '--expires', '1d'), await create('tax.txt')];
+  await ana.stop();
+  await clock.jump(2, 'retention');
+  assert.deepEqual([await statusOf(short.url), await statusOf(short.url, blocks(short)[0])], [410, 410]);
+  await visit(long.url);
+  await ana.start();
+  await until('the host deletes it', async () => blocks(short).length === 0);
+  assert.equal((await listed(short)).state, 'expired');
+}
+
+test('a link needs a host with a web address', async (t) => {
+  const [host, ana] = await Promise.all([Pod.configured(t, { host: true }), Pod.withIdentity(t)]);
+  await run(ana, 'data set notes/a body=Hello');
+  assert.match((await attempt(ana, 'link create --note notes/a')).output, /needs a cloud peer/);
+  await ana.addHost((await run(host, 'admin invite create')).url, '--yes');
+  assert.match((await attempt(ana, 'link create --note notes/a')).output, /no HTTPS address/);
+  assert.deepEqual((await run(ana, 'link list')).links, []);
+});

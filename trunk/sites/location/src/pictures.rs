@@ -1,0 +1,102 @@
+//! JPEG, PNG and WebP, which are sequences of segments. Each is read whole.
+
+use crate::LocationError::{self, Damaged};
+use crate::patches::{Patches, reduced_exif};
+use std::ops::Range;
+
+const EXIF: &[u8] = b"Exif\0\0";
+
+const PNG_KEPT: [&[u8]; 16] = [
+    b"IHDR", b"PLTE", b"IDAT", b"IEND", b"tRNS", b"gAMA", b"cHRM", b"sRGB", b"iCCP", b"cICP",
+    b"sBIT", b"bKGD", b"pHYs", b"acTL", b"fcTL", b"fdAT",
+];
+
+/// A private chunk type, which decoders skip.
+const PNG_BLANK: &[u8] = b"blNk";
+
+const WEBP_KEPT: [&[u8]; 7] = [b"VP8 ", b"VP8L", b"VP8X", b"ALPH", b"ANIM", b"ANMF", b"ICCP"];
+
+fn span(range: Range<usize>) -> Range<u64> {
+    range.start as u64..range.end as u64
+}
+
+fn array<const N: usize>(file: &[u8], at: usize) -> Result<[u8; N], LocationError> {
+    file.get(at..).and_then(|rest| rest.first_chunk().copied()).ok_or(Damaged)
+}
+
+/// The range of `length` bytes from `start`, which must be inside the file.
+fn within(file: &[u8], start: usize, length: usize) -> Result<Range<usize>, LocationError> {
+    let end = start.checked_add(length).filter(|end| *end <= file.len());
+    Ok(start..end.ok_or(Damaged)?)
+}
+
+/// Whatever follows the picture is blanked too: phones append videos and further pictures.
+pub(crate) fn jpeg(file: &[u8], patches: &mut Patches) -> Result<(), LocationError> {
+    let mut at = 2;
+    // Inside compressed data, 0xff is followed only by 0, a restart marker or padding.
+    let is_marker = |pair: &[u8]| pair[0] == 0xff && !matches!(pair[1], 0 | 1 | 0xd0..=0xd8 | 0xff);
+    while let Some(skipped) = file[at..].windows(2).position(is_marker) {
+        let marker = file[at + skipped + 1];
+        at += skipped + 2;
+        if marker == 0xd9 {
+            patches.blank(span(at..file.len()));
+            break;
+        }
+        let length = usize::from(u16::from_be_bytes(array(file, at)?));
+        let range = within(file, at + 2, length.checked_sub(2).ok_or(Damaged)?)?;
+        let body = &file[range.clone()];
+        at = range.end;
+        match marker {
+            0xe0 if body.starts_with(b"JFIF\0") => {}
+            0xe2 if body.starts_with(b"ICC_PROFILE\0") => {}
+            0xee if body.starts_with(b"Adobe") => {}
+            0xe1 if body.starts_with(EXIF) => {
+                patches.write(span(range), reduced_exif(EXIF, &body[EXIF.len()..]));
+            }
+            0xe0..=0xfe => patches.blank(span(range)),
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+pub(crate) fn png(file: &[u8], patches: &mut Patches) -> Result<(), LocationError> {
+    let mut at = 8;
+    loop {
+        let length = u32::from_be_bytes(array(file, at)?) as usize;
+        // The type, the data and their checksum.
+        let range = within(file, at + 4, length.saturating_add(8))?;
+        let (kind, data) = file[range.clone()].split_at(4);
+        at = range.end;
+        if kind == b"IEND" {
+            patches.blank(span(at..file.len()));
+            return Ok(());
+        }
+        if !PNG_KEPT.contains(&kind) {
+            let exif = (kind == b"eXIf").then(|| reduced_exif(kind, &data[..length]));
+            let exif = exif.filter(|it| (4..=length + 4).contains(&it.len()));
+            let mut chunk = exif.unwrap_or_else(|| PNG_BLANK.to_vec());
+            chunk.resize(length + 4, 0);
+            chunk.extend(crc32fast::hash(&chunk).to_be_bytes());
+            patches.write(span(range), chunk);
+        }
+    }
+}
+
+pub(crate) fn webp(file: &[u8], patches: &mut Patches) -> Result<(), LocationError> {
+    let end = within(file, 8, u32::from_le_bytes(array(file, 4)?) as usize)?.end;
+    patches.blank(span(end..file.len()));
+    let mut at = 12;
+    while at < end {
+        let kind = array::<4>(file, at)?;
+        let range = within(file, at + 8, u32::from_le_bytes(array(file, at + 4)?) as usize)?;
+        let data = &file[range.clone()];
+        at = range.end.next_multiple_of(2);
+        if &kind == b"EXIF" {
+            patches.write(span(range), reduced_exif(b"", data.strip_prefix(EXIF).unwrap_or(data)));
+        } else if !WEBP_KEPT.contains(&&kind[..]) {
+            patches.blank(span(range));
+        }
+    }
+    Ok(())
+}

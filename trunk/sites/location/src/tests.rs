@@ -1,0 +1,80 @@
+//! Each fixture has the place name `Zermatt` and a GPS position, written by ExifTool or FFmpeg.
+
+use super::*;
+use exif::{In, Tag};
+
+const PICTURES: [(&str, &[u8]); 4] = [
+    ("a.jpg", include_bytes!("../fixtures/located.jpg")),
+    ("a.png", include_bytes!("../fixtures/located.png")),
+    ("a.webp", include_bytes!("../fixtures/located.webp")),
+    ("a.HEIC", include_bytes!("../fixtures/located.heic")),
+];
+const VIDEO: &[u8] = include_bytes!("../fixtures/located.mp4");
+
+fn cleaned(name: &str, file: &[u8]) -> Result<Vec<u8>, LocationError> {
+    let mut reader = |at: u64, bytes| Some(file[at as usize..][..bytes].to_vec());
+    let (patches, mut copy) = (plan(name, file.len() as u64, &mut reader)?, file.to_vec());
+    for (number, chunk) in copy.chunks_mut(7).enumerate() {
+        patches.apply(7 * number as u64, chunk);
+    }
+    Ok(copy)
+}
+
+fn has(file: &[u8], text: &str) -> bool {
+    file.windows(text.len()).any(|it| it == text.as_bytes())
+}
+
+fn tags(file: &[u8]) -> Vec<String> {
+    let exif = exif::Reader::new().read_from_container(&mut std::io::Cursor::new(file)).unwrap();
+    assert_eq!(exif.get_field(Tag::Orientation, In::PRIMARY).unwrap().value.get_uint(0), Some(6));
+    exif.fields().map(|field| field.tag.to_string()).collect()
+}
+
+#[test]
+fn a_picture_keeps_only_its_orientation_and_time() {
+    for (name, file) in PICTURES {
+        assert!(has(file, "Zermatt") && tags(file).contains(&"GPSLatitude".to_owned()), "{name}");
+        let clean = cleaned(name, file).unwrap();
+        assert!(!has(&clean, "Zermatt"), "{name}");
+        assert_eq!(tags(&clean), ["Orientation", "DateTimeOriginal"], "{name}");
+    }
+}
+
+#[test]
+fn a_video_loses_its_position_and_its_text_track() {
+    let clean = cleaned("a.mp4", VIDEO).unwrap();
+    for text in ["Zermatt", "+46.0207", "GPS 46"] {
+        assert!(has(VIDEO, text) && !has(&clean, text), "{text}");
+    }
+    assert!(has(&clean, "vide"));
+}
+
+#[test]
+fn appended_data_is_blanked() {
+    for (name, file) in PICTURES.into_iter().chain([("a.mp4", VIDEO)]) {
+        let clean = cleaned(name, &[file, PICTURES[0].1].concat()).unwrap();
+        assert!(!has(&clean, "Zermatt"), "{name}");
+    }
+}
+
+#[test]
+fn contents_decide_the_format_and_other_files_are_unchanged() {
+    for name in ["photo", "a.heic", "a.txt"] {
+        assert!(!has(&cleaned(name, PICTURES[0].1).unwrap(), "Zermatt"), "{name}");
+    }
+    assert_eq!(cleaned("a.txt", b"Zermatt").unwrap(), b"Zermatt");
+    assert_eq!(cleaned("a.jpg", b""), Ok(Vec::new()));
+    assert_eq!(cleaned("a.jpg", b"II*\0 a TIFF file"), Err(LocationError::Damaged));
+    assert_eq!(cleaned("a.DNG", b"II*\0"), Err(LocationError::Unsupported));
+    assert_eq!(plan("a.jpg", 9, &mut |_, _| None), Err(LocationError::Unreadable));
+}
+
+#[test]
+fn a_truncated_file_is_refused_or_has_no_place_name() {
+    for (name, file) in PICTURES.into_iter().chain([("a.mp4", VIDEO)]) {
+        for length in (0..file.len()).step_by(13) {
+            let clean = cleaned(name, &file[..length]).unwrap_or_default();
+            assert!(!has(&clean, "Zermatt"), "{name} at {length}");
+        }
+    }
+}
