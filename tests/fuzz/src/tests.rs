@@ -19,6 +19,7 @@ const TARGETS: &[(&str, Run)] = &[
     ("car", car::run),
     ("backup", crate::backup::run),
     ("pack", crate::pack::run),
+    ("derived", crate::derived::run),
     ("document", document::run),
     ("link", link::run),
     ("location", crate::location::run),
@@ -26,6 +27,7 @@ const TARGETS: &[(&str, Run)] = &[
     ("mcp", crate::mcp::run),
     ("social", crate::social::run),
     ("search", crate::search::run),
+    ("office", crate::office::run),
 ];
 
 /// Target, stored format, doors it passes.
@@ -90,6 +92,7 @@ const STORED: &[(&str, &str, u32)] = &[
     ("dav", "tests/fuzz/corpus/dav/calendar-query", 3),
     ("dav", "tests/fuzz/corpus/dav/addressbook-query", 3),
     ("dav", "tests/fuzz/corpus/dav/proppatch", 2),
+    ("derived", "trunk/documents/files/fixtures/derived-v1.cbor", 2),
     ("dav", "tests/fuzz/corpus/dav/sync", 2),
     ("mcp", "tests/fuzz/corpus/mcp/batch-and-rules", 3),
     ("social", "tests/fuzz/corpus/social/rfc9421", 1),
@@ -109,6 +112,7 @@ const STORED: &[(&str, &str, u32)] = &[
     ("location", "trunk/sites/location/fixtures/located.mp4", 2),
     ("location", "trunk/sites/location/fixtures/located.png", 2),
     ("location", "trunk/sites/location/fixtures/located.webp", 2),
+    ("office", "tests/fuzz/corpus/office/parts", 4),
     ("link", "root/identity/fixtures/link-02-hello.v2.cbor", 6),
     ("link", "root/identity/fixtures/link-06-confirm.v2.cbor", 6),
     ("link", "root/identity/fixtures/link-09-admitter.v2.cbor", 1),
