@@ -130,6 +130,7 @@ fn secrets_are_never_flags() {
             "add words_file",
             "move words_file",
             "remove words_file",
+            "create password_file",
             "leave words_file",
             "rescue words_file",
             "connect code_file",

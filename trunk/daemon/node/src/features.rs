@@ -90,6 +90,9 @@ pub trait IdentityHook: Send + Sync {
         Ok(())
     }
 
+    /// The cloud peer `host` is about to be removed. It accepts no request afterwards.
+    async fn removing_host(&self, _node: &Node, _identity: &Arc<Identity>, _host: DeviceId) {}
+
     /// This device joined `identity` and brought the documents that it wrote as the device
     /// `earlier`. Runs before [`Self::documents_moved`], and may write to `identity`.
     ///

@@ -1,4 +1,4 @@
-//! The encryption of a link. It uses only what browsers have built in, which keeps the viewer small.
+//! The encryption of a link. It uses only what browsers have built in, so the viewer is small.
 
 use crate::protocol::{BlockName, LinkId};
 use data_encoding::{BASE64, HEXLOWER};

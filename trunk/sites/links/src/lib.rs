@@ -15,9 +15,10 @@ mod tests;
 
 pub use host::web::Viewer;
 
+use async_trait::async_trait;
 use axum::Router;
 use rhizome_api::{ApiError, Problem};
-use rhizome_identity::IdentityId;
+use rhizome_identity::{DeviceId, IdentityId};
 use rhizome_node::{Features, Identity, IdentityHook, Node, PodOptions};
 use std::sync::Arc;
 
@@ -58,6 +59,7 @@ pub fn start(node: &Node) -> Router<Node> {
 
 struct Hook;
 
+#[async_trait]
 impl IdentityHook for Hook {
     fn opened(&self, node: &Node, identity: &Arc<Identity>) {
         if !identity.hosted {
@@ -65,15 +67,9 @@ impl IdentityHook for Hook {
         }
     }
 
-    /// A tenant that has removed this host can no longer revoke its links.
-    fn device_removed(&self, node: &Node, identity: &Identity) {
-        if identity.hosted && rhizome_node::quota::link_bytes(&identity.home) > 0 {
-            let (worker, tenant) = (node.clone(), identity.id());
-            node.tasks().spawn(async move {
-                if let Err(error) = host::store::delete_all(&worker, &tenant) {
-                    tracing::warn!(%error, "cannot delete the links of a former tenant");
-                }
-            });
+    async fn removing_host(&self, node: &Node, identity: &Arc<Identity>, host: DeviceId) {
+        if let Err(error) = device::manage::revoke_all(node, identity, host).await {
+            tracing::warn!(%error, "cannot revoke the links on a cloud peer that is removed");
         }
     }
 

@@ -19,12 +19,12 @@ pub(crate) struct Listing<'a> {
     pub(crate) v: u8,
     pub(crate) layout: Layout,
     pub(crate) title: &'a str,
-    pub(crate) files: Vec<&'a Listed>,
+    pub(crate) files: &'a [Listed],
     /// The number of selected files that it lacks.
     pub(crate) omitted: usize,
 }
 
-#[derive(Serialize)]
+#[derive(Clone, Serialize)]
 pub(crate) struct Listed {
     pub(crate) path: String,
     #[serde(flatten)]

@@ -15,8 +15,7 @@ fn a_link_is_encrypted_as_in_version_1() {
     let (contents, object) = (b"Hello".to_vec(), Object { key: Key([3; 32]), bytes: 5 });
     let (path, caption) = ("a/b.txt".to_owned(), Some("Tea".to_owned()));
     let file = Listed { path, object, caption, target: None, thumbnail: None, preview: None };
-    let listed =
-        Listing { v: 1, layout: Layout::Folder, title: "A", files: vec![&file], omitted: 0 };
+    let listed = Listing { v: 1, layout: Layout::Folder, title: "A", files: &[file], omitted: 0 };
     let listed = listed.to_bytes();
     let listing = Object { key: Key([4; 32]), bytes: listed.len() as u64 };
     let block = |object: Object, chunk| BASE64.encode(&object.encrypt(0, [5; 12], chunk));

@@ -44,7 +44,7 @@ test('links', async (t) => {
   };
   const steps = [
     aDirectoryAndNothingElse, followsItsSource, aFileIsFollowedThroughRenames, passwords, locations,
-    aSpace, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry,
+    aSpace, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry, removingTheHost,
   ];
   await runSteps(t, steps, { clock, host, ana, vault, create, listed, blocks });
 });
@@ -216,6 +216,12 @@ async function expiry({ clock, ana, create, listed, blocks }) {
   await ana.start();
   await until('the host deletes it', async () => blocks(short).length === 0);
   assert.equal((await listed(short)).state, 'expired');
+}
+
+async function removingTheHost({ host, ana, create }) {
+  const { url } = await create('tax.txt');
+  await run(ana, 'peer remove cloud');
+  assert.deepEqual([await statusOf(url), (await run(host, 'admin link list')).links], [404, []]);
 }
 
 test('a link needs a host with a web address', async (t) => {

@@ -185,6 +185,7 @@ pub async fn lost(caller: &Caller, request: LostRequest) -> Result<LostAnswer, A
     }
     check_typed_name(&request, &member)?;
     let _lease = prepare_removal(node, &identity, &member).await?;
+    announce_removal(node, &identity, &member, &request, alone.is_ok()).await;
     match (&request.words, alone) {
         (Some(words), _) => {
             let kit = parse_kit(words)?;
@@ -207,6 +208,20 @@ pub async fn lost(caller: &Caller, request: LostRequest) -> Result<LostAnswer, A
     answer.done = true;
     answer.key_after = Some(key_name(&Facts::of(&identity).await?.epoch));
     Ok(answer)
+}
+
+/// Lets features end what a cloud peer serves, unless its removal is about to be refused.
+async fn announce_removal(
+    node: &Node,
+    identity: &std::sync::Arc<Identity>,
+    leaving: &Member,
+    request: &LostRequest,
+    may_act_alone: bool,
+) {
+    let is_permitted = request.words.as_ref().map_or(may_act_alone, |it| parse_kit(it).is_ok());
+    for hook in node.hooks().filter(|_| is_permitted && !leaving.trusted) {
+        hook.removing_host(node, identity, leaving.id).await;
+    }
 }
 
 /// Downloads the synced files that depend on a cloud peer. The result keeps them on this device.

@@ -109,6 +109,10 @@ pub(super) fn stays_on(holding: &Holding, peer: &Member) -> Option<String> {
         SPACE => format!(
             "{holding} stays on {host}; an owner can move it with rhizome space host {name}"
         ),
+        rhizome_api::holding::LINK => format!(
+            "{name} cannot move: removing {host} revokes them if it is connected, and otherwise \
+             it can serve them until they expire"
+        ),
         _ => format!("{holding} is published on {host}; see docs/guide/move.md"),
     })
 }

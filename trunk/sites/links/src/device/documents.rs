@@ -148,9 +148,10 @@ pub(super) fn album(replica: &Identity, id: &str) -> Result<Selection, ApiError>
             let details = get(replica, &format!("{DETAILS}/{}", version.file))?;
             let caption = details.as_ref().and_then(|it| text(it, "caption")).map(str::to_owned);
             let item = Item { caption, ..files.item(version.path.name(), version) };
-            dated.push((version.mtime_ms, item));
+            let corrected = details.as_ref().and_then(|it| text(it, "taken")).map(str::to_owned);
+            dated.push((corrected.unwrap_or_else(|| files.taken(version)), item));
         }
     }
-    dated.sort_by(|a, b| (a.0, &a.1.path).cmp(&(b.0, &b.1.path)));
+    dated.sort_by(|a, b| (&a.0, &a.1.path).cmp(&(&b.0, &b.1.path)));
     Ok(Selection::new(Layout::Album, title, dated.into_iter().map(|(_, item)| item).collect()))
 }

@@ -10,7 +10,6 @@ use rhizome_node::identity::facts::Facts;
 
 const NAME: &str = "Links";
 const NOT_STORED: &str = "a link works only on its cloud peer; its source is included";
-pub(super) const HOST_GONE: &str = "its cloud peer was removed";
 
 pub(crate) async fn list(identity: &Identity) -> Result<Vec<Holding>, ApiError> {
     let mut records = Record::all(identity)?;
@@ -30,7 +29,7 @@ fn holding(records: &[Record], facts: &Facts) -> Option<Holding> {
     let finding = |record: &Record| {
         let detail = match (record.revoked, is_live) {
             (true, true) => "it still works until its cloud peer is reached",
-            (false, false) => HOST_GONE,
+            (false, false) => "its cloud peer was removed, but may serve it until it expires",
             _ => return None,
         };
         let action = format!("rhizome link revoke {}", record.id);

@@ -2,16 +2,19 @@
 
 use super::activity::Activity;
 use super::client::Client;
-use super::holdings::HOST_GONE;
 use super::record::Record;
 use crate::protocol::{Request, Status};
 use futures_util::future::join_all;
 use rhizome_api::link::{Link, LinkIdRequest, LinkState, LinksAnswer};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
-use rhizome_node::Caller;
+use rhizome_identity::DeviceId;
+use rhizome_node::{Caller, Identity, Node};
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
+
+const HOST_GONE: &str = "its cloud peer was removed";
 
 /// How long an expired link stays in the list.
 const LISTED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
@@ -77,11 +80,36 @@ pub(crate) async fn revoke(caller: &Caller, request: LinkIdRequest) -> Result<Li
     record.mark_revoked(&identity).await?;
     let result = match clients.iter().find(|client| client.id() == record.host) {
         Some(client) => withdraw(client, record).await.map_err(|error| error.message),
-        None => Err(format!("{HOST_GONE}, and deletes the link once it learns that")),
+        None if record.deleted || record.is_expired() => Ok(()),
+        None => {
+            let message = format!("the link may work until it expires: {HOST_GONE}");
+            let hint = "ask that host's operator to disable it";
+            return Err(ApiError::new(Problem::PEER_UNREACHABLE, message).hint(hint));
+        }
     };
     node.state::<Activity>().announce();
     let link = record.describe(None, LinkState::Revoking);
     Ok(Link { reason: result.err().filter(|_| link.state == LinkState::Revoking), ..link })
+}
+
+/// Revokes the links on a cloud peer, if it is connected.
+pub(crate) async fn revoke_all(
+    node: &Node,
+    identity: &Arc<Identity>,
+    host: DeviceId,
+) -> Result<(), ApiError> {
+    let mut records = Record::all(identity)?;
+    records.retain(|it| it.host == host.to_string() && !it.deleted && !it.is_expired());
+    if records.is_empty() || identity.link(&host).is_none() {
+        return Ok(());
+    }
+    let client = Client::choose(node, identity, Some(&host.to_string())).await?;
+    for mut record in records {
+        // Marked afterwards, so that status still names a link that the host did not end.
+        withdraw(&client, &mut record).await?;
+        record.mark_revoked(identity).await?;
+    }
+    Ok(())
 }
 
 /// Has the host delete a revoked link, and records that it did.

@@ -68,7 +68,7 @@ impl<'a> Draft<'a> {
 
     /// Changes with the selection. The host has this revision once nothing more can be included.
     pub(super) fn revision(&self) -> String {
-        revision(object(self.record, &self.listing(self.files.iter().collect()), ""))
+        revision(object(self.record, &self.listing(&self.files), ""))
     }
 
     /// Uploads and commits. The first upload has `events`, and fails where an update leaves a file
@@ -83,8 +83,13 @@ impl<'a> Draft<'a> {
         let (mut files, mut omitted, mut may_grow) = (Vec::new(), Vec::new(), false);
         for (item, file) in self.selection.items.iter().zip(&self.files) {
             let reason = match upload.item(item, file).await? {
+                Ok(()) if upload.previews(item, file).await? => {
+                    files.push(file.clone());
+                    continue;
+                }
                 Ok(()) => {
-                    files.push(file);
+                    may_grow = true;
+                    files.push(Listed { thumbnail: None, preview: None, ..file.clone() });
                     continue;
                 }
                 Err(Left::Permanently(reason)) => reason,
@@ -104,8 +109,8 @@ impl<'a> Draft<'a> {
             let hint = "add --originals to share photos and videos with their locations";
             return Err(ApiError::new(Problem::INVALID, message).hint(hint));
         }
-        let mut blocks = BTreeSet::from_iter(files.iter().copied().flat_map(blocks_of));
-        let contents = self.listing(files);
+        let mut blocks = BTreeSet::from_iter(files.iter().flat_map(blocks_of));
+        let contents = self.listing(&files);
         let listing = object(self.record, &contents, "");
         let revision = if may_grow { revision(listing) } else { self.revision() };
         if revision == upload.planned.revision {
@@ -119,7 +124,7 @@ impl<'a> Draft<'a> {
         Ok(Published { status: Some(status), omitted, may_grow })
     }
 
-    fn listing(&self, files: Vec<&Listed>) -> Contents {
+    fn listing(&self, files: &[Listed]) -> Contents {
         let (mut layout, title) = (self.selection.layout, &self.selection.title);
         // A note or a single file is the first one.
         if files.first().map(|it| &it.path) != self.files.first().map(|it| &it.path)
@@ -174,7 +179,7 @@ impl<'a> Upload<'a> {
     ) -> Result<Self, ApiError> {
         let counts = draft.files.iter().flat_map(objects_of).map(Object::block_count);
         if counts.fold(LISTING_BLOCKS, u64::saturating_add) > BLOCKS_MAX {
-            let message = "a link can hold about 65,000 files, 20,000 photos or 63 GiB";
+            let message = "a link can hold about 65,000 small files, 10,000 photos or 63 GiB";
             return Err(ApiError::new(Problem::TOO_LARGE, message).hint("share a part of it"));
         }
         let (record, blocks) = (draft.record, draft.files.iter().flat_map(blocks_of).collect());
@@ -219,17 +224,19 @@ impl<'a> Upload<'a> {
                 Err(error) => return Ok(Err(unreadable(error))),
             };
         }
-        let sources = [Some(&item.contents), item.thumbnail.as_ref(), item.preview.as_ref()];
-        for (object, contents) in
-            objects_of(file).zip(Vec::from_iter(sources.into_iter().flatten()))
-        {
-            // Only the first is the original.
-            if let Err(error) = self.object(object, contents, &std::mem::take(&mut patches)).await?
+        Ok(self.object(file.object, &item.contents, &patches).await?.map_err(unreadable))
+    }
+
+    /// Returns whether they could be read. A file is shared without them otherwise.
+    async fn previews(&mut self, item: &Item, file: &Listed) -> Result<bool, ApiError> {
+        for pair in [(file.thumbnail, &item.thumbnail), (file.preview, &item.preview)] {
+            if let (Some(object), Some(contents)) = pair
+                && self.object(object, contents, &Patches::default()).await?.is_err()
             {
-                return Ok(Err(unreadable(error)));
+                return Ok(false);
             }
         }
-        Ok(Ok(()))
+        Ok(true)
     }
 
     async fn listing(&mut self, object: Object, contents: &Contents) -> Result<(), ApiError> {

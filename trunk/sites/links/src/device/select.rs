@@ -5,7 +5,8 @@ use super::documents;
 use crate::listing::Layout;
 use rhizome_api::link::{LinkSource, LinkedFile};
 use rhizome_api::{ApiError, Problem};
-use rhizome_files::{Folder, FolderId, Kind, Version, is_hidden};
+use rhizome_files::pack::{Pack, PackKind, Slice, State};
+use rhizome_files::{Digest, Folder, FolderId, Kind, Version, is_hidden};
 use rhizome_handlers::files::{Versions, find_folder, parse_scope, stored_folder};
 use rhizome_node::Identity;
 use std::collections::{BTreeMap, BTreeSet};
@@ -114,6 +115,14 @@ pub(super) struct Files {
     id: FolderId,
     folder: Option<Folder>,
     pub(super) versions: Vec<Version>,
+    derived: BTreeMap<Digest, Derived>,
+}
+
+/// What a device has derived from a photo or video. A link copies only these ranges of a pack.
+struct Derived {
+    thumbnail: Option<Contents>,
+    preview: Option<Contents>,
+    taken: Option<String>,
 }
 
 impl Files {
@@ -129,7 +138,21 @@ impl Files {
             })?;
         }
         versions.sort_by_key(|version| std::cmp::Reverse((version.from_ms, version.id)));
-        Ok(Self { id, folder, versions })
+        let mut derived = BTreeMap::new();
+        Versions::new(replica, id).each_pack(&mut |Pack { kind, entries, parts, .. }| {
+            let range = |Slice(part, offset, bytes)| {
+                let blob = parts.get(part as usize)?.clone();
+                Some(Contents::Attachment { blob, offset: offset.into(), bytes: bytes.into() })
+            };
+            for entry in entries {
+                let [thumbnail, preview] = [entry.thumbnail, entry.preview].map(|it| range(it?));
+                if kind == PackKind::Media && entry.state == State::Ok {
+                    derived
+                        .insert(entry.sha256, Derived { thumbnail, preview, taken: entry.taken });
+                }
+            }
+        })?;
+        Ok(Self { id, folder, versions, derived })
     }
 
     /// The regular files, by a key. Of several, the newest counts.
@@ -141,7 +164,18 @@ impl Files {
     pub(super) fn item(&self, path: &str, version: &Version) -> Item {
         let stored = |blob| Contents::Version { folder: self.id, version: version.id, blob };
         let contents = version.content.clone().map_or(Contents::Inline(Default::default()), stored);
-        Item::new(path.to_owned(), contents)
+        let derived = self.derived.get(&version.sha256);
+        Item {
+            thumbnail: derived.and_then(|it| it.thumbnail.clone()),
+            preview: derived.and_then(|it| it.preview.clone()),
+            ..Item::new(path.to_owned(), contents)
+        }
+    }
+
+    /// When a photo was taken, or else modified, as text that sorts by time.
+    pub(super) fn taken(&self, version: &Version) -> String {
+        let taken = self.derived.get(&version.sha256).and_then(|it| it.taken.clone());
+        taken.unwrap_or_else(|| rhizome_api::format::moment(version.mtime_ms.max(0) as u64))
     }
 }
 

@@ -25,10 +25,17 @@ pub struct Viewer(pub fn(&str) -> Option<Cow<'static, [u8]>>);
 
 const PAGE: &str = "link-viewer.html";
 
-/// The other files of the viewer. Each also exists with `.gz`.
-const ASSETS: [(&str, &str); 2] = [
-    ("link-viewer.js", "text/javascript; charset=utf-8"),
+const SCRIPT: &str = "text/javascript; charset=utf-8";
+
+/// The other files of the viewer and its PDF reader. Some also exist with `.gz`.
+const ASSETS: [(&str, &str); 7] = [
+    ("link-viewer.js", SCRIPT),
     ("link-viewer.css", "text/css; charset=utf-8"),
+    ("pdf.js", SCRIPT),
+    ("jbig2_nowasm_fallback.js", SCRIPT),
+    ("openjpeg_nowasm_fallback.js", SCRIPT),
+    ("pdf-data.bin", "application/octet-stream"),
+    ("licenses.txt", "text/plain; charset=utf-8"),
 ];
 
 /// Without `allow-same-origin`, the page has an opaque origin. It can reach no storage, cookie or
@@ -98,9 +105,10 @@ async fn viewer(
     };
     let accepted = headers.get(header::ACCEPT_ENCODING).and_then(|it| it.to_str().ok());
     let headers = [(header::CONTENT_TYPE, media_type)];
-    if accepted.is_some_and(|list| list.split(',').any(|coding| coding.trim() == "gzip")) {
-        let coding = [(header::CONTENT_ENCODING, "gzip")];
-        return Ok((headers, coding, read(&format!("{name}.gz"))?).into_response());
+    if accepted.is_some_and(|list| list.split(',').any(|coding| coding.trim() == "gzip"))
+        && let Ok(compressed) = read(&format!("{name}.gz"))
+    {
+        return Ok((headers, [(header::CONTENT_ENCODING, "gzip")], compressed).into_response());
     }
     Ok((headers, read(name)?).into_response())
 }
