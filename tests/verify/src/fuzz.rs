@@ -29,6 +29,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("ipfs", &["root/ipfs"]),
     ("location", &["trunk/sites/location"]),
     ("search", &[]),
+    ("office", &[]),
     ("dav", &[]),
     ("mcp", &[]),
     ("social", &["trunk/fediverse/posting"]),

@@ -14,6 +14,7 @@ use crate::domain::{AddDomainRequest, Domain, DomainsAnswer, RemoveDomainRequest
 use crate::domain::{DomainCertificate, RetryCertificateRequest};
 use crate::draft::{DraftAnswer, DraftRequest};
 use crate::events::{EmitRequest, StreamPage, StreamReadRequest};
+use crate::file_search;
 use crate::method::{Empty, Method, NoEvent, Visitor};
 use crate::policy::{Apps, Audit, Bound, Console, Lens, Policy, Space};
 use crate::reducer::{
@@ -763,6 +764,9 @@ with_folder_rows! {
         { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
     /// Reads a range of a file version's contents.
     FilesRead = "files.read": files::ReadRequest => files::ReadAnswer
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Searches the text of PDF, office and text files.
+    FilesSearch = "files.search": file_search::FileSearchRequest => file_search::FileSearchAnswer
         { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
     /// Stores one part of a large file, for `files.put`.
     FilesUpload = "files.upload": files::UploadRequest => files::UploadAnswer
