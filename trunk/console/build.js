@@ -8,14 +8,11 @@ import { gzipSync } from 'node:zlib';
 import { bundle } from './bundle.js';
 
 const [folder, packages] = process.argv.slice(2);
-const copied = ['app/index.html', 'app/logo.svg'];
-const { files, sources } = await bundle('app/main.js', copied, packages);
 // A host serves the viewer of links from the same bundle.
-const viewer = await bundle('viewer/link-viewer.tsx', ['viewer/link-viewer.html'], packages);
-sources.push(...viewer.sources);
-for (const [name, bytes] of viewer.files) if (!files.has(name)) files.set(name, bytes);
+const copied = ['app/index.html', 'app/logo.svg', 'viewer/link-viewer.html'];
+const { files, sources } = await bundle(['app/main.js', 'viewer/link-viewer.tsx'], copied, packages);
 for (const [name, bytes] of [...files]) {
-  if (/^link-viewer\.(js|css)$/.test(name)) files.set(`${name}.gz`, gzipSync(bytes, { level: 9 }));
+  if (/^(link-viewer\.(js|css)|pdf\.js)$/.test(name)) files.set(`${name}.gz`, gzipSync(bytes));
 }
 mkdirSync(folder, { recursive: true });
 for (const [name, bytes] of files) writeFileSync(join(folder, name), bytes);

@@ -10,7 +10,7 @@ const HERE = fileURLToPath(new URL('.', import.meta.url));
 
 /**
  * Returns the files to serve by name, including the PDF reader's, and the paths of their sources.
- * @param {string} entry Relative to this folder, like `copied`.
+ * @param {string | string[]} entry Relative to this folder, like `copied`.
  * @param {string[]} copied Files that are served unchanged.
  * @param {string} [packages] The folder that contains `node_modules`.
  */
@@ -26,13 +26,13 @@ export async function bundle(entry, copied, packages = HERE) {
   return { files, sources };
 }
 
-/** @param {string} entry @param {Record<string, string>} define @param {string} packages */
+/** @param {string | string[]} entry @param {Record<string, string>} define @param {string} packages */
 async function compile(entry, define, packages) {
   /** @type {typeof import('esbuild')} */
   const { build } = createRequire(join(packages, 'package.json'))('esbuild');
   const { outputFiles, metafile } = await build({
     absWorkingDir: HERE,
-    entryPoints: [entry],
+    entryPoints: [entry].flat(),
     define,
     outdir: 'dist',
     bundle: true,

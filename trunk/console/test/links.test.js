@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readDirectory } from '../../cli/test/household/areas.js';
+import { pdf } from '../../cli/test/media.js';
 import { Tab, skip } from './browser.js';
 import { skip as skipHttps, startHost } from './host.js';
 import { launchFor, newPhone } from './phone.js';
@@ -21,6 +22,7 @@ const TRIP = {
   'page.html': `<script>${ATTACK}</script>`,
   'map.svg': `<svg xmlns="http://www.w3.org/2000/svg" width="9" height="9" onload="${ATTACK}"><circle r="9"/></svg>`,
   'Plan.md': `## Ferry\n\n![[map.svg]] <img src=x onerror=${ATTACK}> [Click](javascript:${ATTACK}) ![](https://static.test/a.png)`,
+  'Scans/ticket.pdf': pdf('Seat 12'),
   'Scans/scan.bin': randomBytes(1_100_000),
 };
 const PHOTOS = { 'a.jpg': located('located.jpg'), 'b.png': located('located.png'), 'c.webp': located('located.webp') };
@@ -84,7 +86,7 @@ async function share(world) {
 async function threeOpenIt({ visitors, trip }) {
   for (const visitor of visitors) {
     await visitor.page.goto(trip);
-    await visitor.sees('5 files');
+    await visitor.sees('6 files');
     const [archive, to] = [await visitor.download('Download all'), await folderWith('unpacked')];
     execFileSync('python3', ['-m', 'zipfile', '-e', archive, to]);
     assert.deepEqual(readDirectory(to), new Map(Object.entries(TRIP).map(([path, it]) => [path, Buffer.from(it)])));
@@ -106,6 +108,9 @@ async function nothingRuns({ visitors: [ben] }) {
   assert.deepEqual([targets, await ben.page.title()], [['data:', 'https://static.test/a.png'], 'Shared with you']);
   await ben.click('Back', 'Scans', 'scan.bin');
   assert.deepEqual(readFileSync(await ben.download('Download')), TRIP['Scans/scan.bin']);
+  await ben.click('Next');
+  await ben.sees('Seat 12');
+  await ben.audit('link-pdf');
 }
 
 async function isSandboxed({ visitors: [ben] }) {

@@ -3,13 +3,14 @@
 import type { ComponentChild } from 'preact';
 import { useState } from 'preact/hooks';
 import { Empty, ErrorNotice } from '../app/components/blocks.tsx';
+import { PdfView } from '../app/files/pdf-view.tsx';
 import { extension, mediaOf } from '../app/files/names.ts';
 import { baseName, size } from '../app/model/format.js';
 import { addressOf, useLink, useOnce } from './hooks.ts';
 import type { SharedFile } from './listing.ts';
 import { Note } from './note.tsx';
 
-const BYTES_MAX = { image: 50e6, video: 500e6, audio: 500e6, text: 2e6 };
+const BYTES_MAX = { image: 50e6, video: 500e6, audio: 500e6, pdf: 100e6, text: 2e6 };
 
 const NoPreview = ({ why }: { why: string }) => (
   <Empty icon="notes" title="No preview" detail={`${why} Download it to open it.`} />
@@ -27,16 +28,18 @@ export function Preview({ file, files, open }: Props) {
   const media = mediaOf(file.path);
   // An animation has a still preview, and a video's is its poster.
   const small = /^(video|image\/gif)/.test(media?.type ?? '') ? undefined : file.preview;
-  const { kind, type } = small ? ({ kind: 'image', type: 'image/jpeg' } as const) : (media ?? TEXT);
+  const ending = extension(file.path).toLowerCase();
+  const other = { kind: ending === 'pdf' ? 'pdf' : 'text', type: '' } as const;
+  const { kind, type } = small ? ({ kind: 'image', type: 'image/jpeg' } as const) : (media ?? other);
   const stored = small ?? file;
   const { value, error } = useOnce(async (signal): Promise<ComponentChild> => {
     if (stored.bytes > BYTES_MAX[kind]) return <NoPreview why={`It has ${size(file.bytes)}.`} />;
     const contents = await link.read(stored, signal, (bytes) => setDone((sum) => sum + bytes));
+    if (kind === 'pdf') return <PdfView file={contents} />;
     if (kind === 'text') {
       const text = await contents.text();
       if (text.includes('\0')) return <NoPreview why="This page cannot show its format." />;
-      const isNote = extension(file.path).toLowerCase() === 'md';
-      return isNote ? <Note {...{ text, file, files, open }} /> : <pre tabindex={0}>{text}</pre>;
+      return ending === 'md' ? <Note {...{ text, file, files, open }} /> : <pre tabindex={0}>{text}</pre>;
     }
     const source = { src: await addressOf(contents, type, signal), onError: () => setBroken(true) };
     if (kind === 'image') return <img {...source} alt={file.caption || baseName(file.path)} />;
@@ -55,5 +58,3 @@ export function Preview({ file, files, open }: Props) {
     </div>
   );
 }
-
-const TEXT = { kind: 'text', type: '' } as const;

@@ -115,6 +115,14 @@ async function locations({ ana, vault, create }) {
   const { files, listing } = await visit(data.link.url);
   assert.deepEqual([[...files.keys()], listing.omitted], [['a.jpg', 'b.mp4'], 1]);
   for (const bytes of files.values()) assert.ok(!bytes.includes('Zermatt'));
+  const { link, file } = await until('the photo has a thumbnail', async () => {
+    const visited = await visit(data.link.url).catch(() => undefined);
+    return visited?.listing.files[0].thumbnail && { link: visited.link, file: visited.listing.files[0] };
+  });
+  // The video's thumbnail may follow, but that changes no block of this one.
+  const thumbnail = Buffer.from(await (await link.read(file.thumbnail)).arrayBuffer());
+  const count = (...bytes) => thumbnail.toString('latin1').split(String.fromCharCode(...bytes)).length - 1;
+  assert.deepEqual([count(0xff, 0xd8, 0xff), thumbnail.includes('Zermatt')], [1, false]);
   const originals = await visit((await create('Photos', '--originals')).url);
   assert.deepEqual(originals.files, readDirectory(join(vault, 'Photos')));
   assert.deepEqual(originals.files.get('a.jpg'), FILES['Photos/a.jpg']);
