@@ -27,6 +27,7 @@ mod envelope;
 mod error;
 pub mod events;
 pub mod file;
+pub mod file_search;
 pub mod files;
 pub mod folder;
 #[doc(hidden)]
@@ -36,6 +37,7 @@ pub mod holding;
 pub mod identity;
 pub mod import;
 mod known;
+pub mod link;
 pub mod list;
 pub mod log;
 mod method;

@@ -2,9 +2,11 @@
 
 mod declare;
 mod folder_rows;
+mod link_rows;
 
 use self::declare::methods;
 use self::folder_rows::with_folder_rows;
+use self::link_rows::with_link_rows;
 use crate::cache::{CacheContents, CacheReadRequest, CacheWriteRequest, CacheWritten};
 use crate::calendar::{RemindersAnswer, RemindersRequest};
 use crate::dav::{DavAccount, DavAddRequest, DavEnableRequest, DavListenRequest, DavListener};
@@ -12,6 +14,7 @@ use crate::domain::{AddDomainRequest, Domain, DomainsAnswer, RemoveDomainRequest
 use crate::domain::{DomainCertificate, RetryCertificateRequest};
 use crate::draft::{DraftAnswer, DraftRequest};
 use crate::events::{EmitRequest, StreamPage, StreamReadRequest};
+use crate::file_search;
 use crate::method::{Empty, Method, NoEvent, Visitor};
 use crate::policy::{Apps, Audit, Bound, Console, Lens, Policy, Space};
 use crate::reducer::{
@@ -29,7 +32,7 @@ use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
     list, log, peer, pin, pod, quarantine, recovery, snapshot, status, text,
 };
-use crate::{binding, contact, net, presence, proposal, rules, space};
+use crate::{binding, contact, link, net, presence, proposal, rules, space};
 use crate::{changes, files, folder, gateway, mirror, operations, search, site, social};
 
 with_folder_rows! {
@@ -761,6 +764,9 @@ with_folder_rows! {
         { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
     /// Reads a range of a file version's contents.
     FilesRead = "files.read": files::ReadRequest => files::ReadAnswer
+        { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Searches the text of PDF, office and text files.
+    FilesSearch = "files.search": file_search::FileSearchRequest => file_search::FileSearchAnswer
         { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
     /// Stores one part of a large file, for `files.put`.
     FilesUpload = "files.upload": files::UploadRequest => files::UploadAnswer
