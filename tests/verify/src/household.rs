@@ -11,7 +11,6 @@ const FOLDER: &str = "trunk/cli/test/household";
 
 /// The scripts of the default run. Nightly runs have all.
 const SCRIPTS: [&str; 18] = [
-    "albums",
     "corrupt-only-copy",
     "delete-calendar",
     "evicted-backup",
@@ -20,6 +19,7 @@ const SCRIPTS: [&str; 18] = [
     "full-quota-backup",
     "hints",
     "leave-unsent",
+    "links",
     "losses",
     "modes",
     "old-directory",

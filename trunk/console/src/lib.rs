@@ -27,6 +27,7 @@ mod tunnel;
 mod vault;
 mod videos;
 
+pub use assets::asset;
 pub use backups::{BackupJob, BackupJobs, BackupKey, LocatePin};
 
 use axum::Router;

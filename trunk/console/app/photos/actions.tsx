@@ -6,6 +6,7 @@ import { openDialog } from '../components/dialog.tsx';
 import { usePod } from '../hooks/pod.ts';
 import { baseName, count } from '../model/format.js';
 import { confirmDelete } from '../share/delete.tsx';
+import { openLinkDialog } from '../share/link.tsx';
 import type { Context } from '../types.js';
 import { button } from '../ui/controls.js';
 import { toast } from '../ui/dialog.js';
@@ -46,6 +47,7 @@ export function Actions({ photos, album, onDone, onRemoved = onDone }: Props) {
   };
   const save = () => download(files, setDownloaded).finally(() => setDownloaded(undefined));
   const others: [IconName, string, () => unknown][] = [
+    ['links', 'Get a link', () => linkTo(context, photos)],
     ['calendar', 'Change date', () => changeDates(context, photos, onDone)],
     ['archive', isArchived ? 'Unarchive' : 'Archive', () => mark({ archived: !isArchived })],
   ];
@@ -90,6 +92,23 @@ export function Actions({ photos, album, onDone, onRemoved = onDone }: Props) {
       {isWritable && <Button icon="more" label="More actions" onClick={more} />}
     </div>
   );
+}
+
+function linkTo(context: Context, photos: Photo[]) {
+  if (byPlace(photos).length > 1) {
+    throw new Error(
+      'These are in several spaces, or partly private. Add them to one album, and link to that.',
+    );
+  }
+  const files = withMotion(photos).map(({ folder, entry }) => ({
+    folder: folder.id,
+    file: entry.file,
+  }));
+  openLinkDialog(context, {
+    title: titleOf(photos),
+    source: { kind: 'files', files },
+    space: photos[0].folder.space,
+  });
 }
 
 async function remove(context: Context, photos: Photo[], onDeleted?: () => void) {

@@ -10,6 +10,7 @@ import { baseName, count } from '../model/format.js';
 import { Input, Select } from '../records/editor.tsx';
 import { compareText } from '../records/text.ts';
 import { confirmDelete } from '../share/delete.tsx';
+import { LinkOffer } from '../share/link.tsx';
 import { everyoneIn } from '../share/people.ts';
 import { type Place, placeOf } from '../share/places.ts';
 import { ShareForm } from '../share/share-form.tsx';
@@ -114,9 +115,11 @@ function AddForm({ albums, photos, close, onDone }: AddProps) {
 export async function shareAlbum(context: Context, album: Album, photos: Photo[]) {
   const { title, description, id, place } = album;
   const { space } = place;
+  const target = { title, source: { kind: 'album', album: id } as const, space: space?.id };
   if (space) {
     return openDialog(context, `Share ${title}`, (close) => (
       <Done close={close}>
+        <LinkOffer {...{ context, target, close }} />
         <p>Shared with everyone in the space “{space.name}”. Those who can edit can add photos.</p>
         <Members id={space.id} />
       </Done>
@@ -135,9 +138,12 @@ export async function shareAlbum(context: Context, album: Album, photos: Photo[]
   };
   const onSent = (to: Place) => location.replace(albumLink({ id, place: to }));
   openDialog(context, `Share ${title}`, (close) => (
-    <ShareForm {...{ title, spaces, items, send, onSent, close }}>
-      <Notice tone="warn">{COPY_NOTICE}</Notice>
-    </ShareForm>
+    <>
+      <LinkOffer {...{ context, target, close }} />
+      <ShareForm {...{ title, spaces, items, send, onSent, close }}>
+        <Notice tone="warn">{COPY_NOTICE}</Notice>
+      </ShareForm>
+    </>
   ));
 }
 

@@ -37,6 +37,7 @@ pub mod holding;
 pub mod identity;
 pub mod import;
 mod known;
+pub mod link;
 pub mod list;
 pub mod log;
 mod method;
