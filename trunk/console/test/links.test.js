@@ -47,7 +47,7 @@ async function createLink(ana, item, title, password = '') {
   await (await ana.openDialog(item, `Share ${title}`)).click('Get a link');
   const form = ana.dialog(`Link to ${title}`);
   await form.sees('Anyone with the link can see');
-  await form.fill({ 'Password (optional)': password });
+  await form.fill({ Password: password });
   await form.audit('link-form');
   await form.click('Create link');
   const url = await form.field('Link').inputValue();

@@ -11,11 +11,13 @@ const TAG_BYTES = 16;
 const ITERATIONS_MAX = 10_000_000;
 const LISTING_BYTES_MAX = 64 * CHUNK_BYTES;
 
+const ATTEMPTS_MAX = 3;
+
 /** Blocks that are requested ahead of the one being read. */
 const AHEAD = 3;
 
 const REFUSALS: Record<number, string> = {
-  404: 'This is no longer shared, or the address is wrong.',
+  404: 'This is no longer shared, or has changed. Reload the page to check.',
   410: 'This link has expired. Ask the sender for a new one.',
   429: 'This link has reached its download limit. Ask the sender for a new one.',
   451: 'The operator of this server has disabled this link.',
@@ -36,7 +38,6 @@ export class Link {
   #id: string;
   #key: Bytes;
   #iterations = 0;
-  #sealed: Bytes = new Uint8Array();
 
   private constructor(address: string) {
     const { origin, pathname, hash } = new URL(address);
@@ -51,11 +52,7 @@ export class Link {
   static async open(address: string) {
     const link = new Link(address);
     if (!globalThis.crypto?.subtle) throw new Error('This link opens only over HTTPS.');
-    const { v, iterations, listing } = Object(parse(await link.#fetch('head')));
-    if (v !== 1) throw new Error('This link needs a newer viewer than this server has.');
-    const isValid = Number.isInteger(iterations) && iterations >= 0 && iterations <= ITERATIONS_MAX;
-    if (!isValid || typeof listing !== 'string') throw new Error(DAMAGED);
-    [link.#iterations, link.#sealed] = [iterations, fromBase64(listing)];
+    link.#iterations = (await link.#head()).iterations;
     return link;
   }
 
@@ -66,12 +63,20 @@ export class Link {
   async listing(password = ''): Promise<Listing> {
     const stretched = this.hasPassword ? await this.#stretch(password) : [];
     const key = await derive(this.#key, Uint8Array.from([...encode('head'), ...stretched]));
-    const head = await decrypt(key, this.#id, this.#sealed).catch((cause: unknown) => {
-      throw new Error(this.hasPassword ? 'The password is wrong.' : INCOMPLETE, { cause });
-    });
-    const stored = parseStored(parse(head));
-    if (stored.bytes > LISTING_BYTES_MAX) throw new Error(DAMAGED);
-    return parseListing(JSON.parse(await (await this.read(stored)).text()));
+    for (let attempt = 1; ; attempt++) {
+      const head = await decrypt(key, this.#id, (await this.#head()).sealed).catch((cause: unknown) => {
+        throw new Error(this.hasPassword ? 'The password is wrong.' : INCOMPLETE, { cause });
+      });
+      const stored = parseStored(parse(head));
+      if (stored.bytes > LISTING_BYTES_MAX) throw new Error(DAMAGED);
+      try {
+        return parseListing(JSON.parse(await (await this.read(stored)).text()));
+      } catch (error) {
+        // An update of the link deletes the listing that an earlier head names.
+        const isReplaced = error instanceof Error && error.message === REFUSALS[404];
+        if (!isReplaced || attempt === ATTEMPTS_MAX) throw error;
+      }
+    }
   }
 
   async read(stored: Stored, signal?: AbortSignal, onChunk?: (bytes: number) => void) {
@@ -94,6 +99,14 @@ export class Link {
       if (pending.push(chunk) > AHEAD) yield await pending.splice(0, 1)[0];
     }
     yield* pending;
+  }
+
+  async #head() {
+    const { v, iterations, listing } = Object(parse(await this.#fetch('head')));
+    if (v !== 1) throw new Error('This link needs a newer viewer than this server has.');
+    const isValid = Number.isInteger(iterations) && iterations >= 0 && iterations <= ITERATIONS_MAX;
+    if (!isValid || typeof listing !== 'string') throw new Error(DAMAGED);
+    return { iterations: Number(iterations), sealed: fromBase64(listing) };
   }
 
   async #chunk({ key, bytes }: Stored, number: number, signal?: AbortSignal) {

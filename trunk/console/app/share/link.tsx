@@ -81,8 +81,8 @@ function LinkForm({ target: { source, space }, close }: Props) {
             {Object.entries(LIFETIMES).map(([value, text]) => <option key={value} value={value}>{text}</option>)}
           </select>
         </Field>
-        <Field label="Password (optional)">
-          <input autocomplete="off" value={password} onInput={(event) => choose({ password: event.currentTarget.value })} />
+        <Field label="Password">
+          <input placeholder="Optional" autocomplete="off" value={password} onInput={(event) => choose({ password: event.currentTarget.value })} />
         </Field>
       </div>
       {peers.length > 1 && (

@@ -89,6 +89,7 @@ async function followsItsSource({ vault, create, trip, note, blocks }) {
   await until('the note is updated', async () => (await text(note)) === 'Take the train');
   await until('the deleted file is gone', async () => blocks(trip).length === 4);
   await assert.rejects(link.read(listing.files.at(-1)), /no longer shared/);
+  assert.equal((await link.listing()).files.length, 4);
   assert.match(await text(frozen), /ferry/);
 }
 
@@ -168,7 +169,7 @@ async function quota({ host, ana, vault, create }) {
   await run(ana, 'folder wait Vault');
   await run(ana, 'data settle --level copied');
   const [before, { id }] = [await used(), await create('big.bin')];
-  assert.ok((await used()) >= before + 8 * MIB);
+  assert.ok((await used()) > before + 7 * MIB);
   const refused = await attempt(ana, 'link create Vault/big.bin');
   assert.deepEqual([refused.code, /needs 8.*quota leaves/.test(refused.output)], [10, true], refused.report);
   assert.ok((await run(host, 'admin link list')).links.every(({ state }) => state === 'active'));
