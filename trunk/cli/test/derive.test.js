@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, readdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { settled } from '../../../sdk/js/test/support/barrier.js';
@@ -193,7 +194,7 @@ test('the blocks of expired results are freed, and small packs are merged', { sk
   writeFileSync(join(dir, 'letter.pdf'), letter);
   await entryOf(pod, place, letter);
   const [part] = (await packsOf(pod, place)).find(({ kind }) => kind === 'text').parts;
-  const digest = Buffer.from(part.$blob.link.$bytes, 'base64').subarray(-32);
+  const digest = Buffer.from(part.__blob__.link.$bytes, 'base64').subarray(-32);
   const isStored = () =>
     readdirSync(pod.dir, { recursive: true })
       .filter((path) => path.endsWith('.pack'))
@@ -205,6 +206,47 @@ test('the blocks of expired results are freed, and small packs are merged', { sk
   await passes('the text is deleted', () => assert.equal(isStored(), false));
   assert.deepEqual((await packsOf(pod, place, 'packs')).map(({ month, count }) => [month, count]), [['2019-03', 4]]);
   for (const entry of await entriesOf(pod, place)) assert.equal(looks(await entry.read(entry.preview)), '96x64 blue blue');
+});
+
+test('a program runs with limits and without secrets, and ends with its pod', async (t) => {
+  const script = `#!/bin/sh
+    PATH=/usr/bin:/bin
+    if grep -q hang input; then echo $$ > "$0.pid"; exec sleep 600; fi
+    if grep -q flood input; then kill -XFSZ $$; fi
+    echo "$(ulimit -d) $(ulimit -t) $(nice) $TOKEN."`;
+  const programs = await folderWith('bin');
+  writeFileSync(join(programs, 'pdftotext'), script, { mode: 0o755 });
+  const pod = await Pod.configured(t, { command: ['env', `PATH=${programs}`, 'TOKEN=secret', PROGRAM] });
+  await pod.run('init', '--name', 'Ana');
+  const { dir, place } = await addFolder(pod, { 'a.pdf': pdf('limits'), 'b.pdf': pdf('flood') });
+  const entry = await entryOf(pod, place, pdf('limits'));
+  assert.equal(`${await entry.read(entry.text)}`, `2097152 120 ${Math.min(19, getPriority() + 10)} .`);
+  await entryOf(pod, place, pdf('flood'), 'too-large');
+
+  writeFileSync(join(dir, 'c.pdf'), pdf('hang'));
+  const pid = await untilOk('the program hangs', () => Number(readFileSync(join(programs, 'pdftotext.pid'))));
+  writeFileSync(join(dir, 'later.txt'), 'sync goes on');
+  await pod.run('folder', 'wait');
+  await pod.ask('files.stat', { ...place, path: 'later.txt' });
+  await pod.stop();
+  const state = () => `${spawnSync('cat', [`/proc/${pid}/stat`]).stdout}`.split(' ')[2] ?? 'Z';
+  await until('the program has ended', () => state() === 'Z');
+  assert.deepEqual(readdirSync(join(pod.dir, 'decoding')), []);
+});
+
+test('a long video is read at its ends, and many pages of text are cut', { skip: skip || !process.env.RHIZOME_LONG }, async (t) => {
+  // A box of padding before the index makes the video long.
+  const [clip, padding] = [video('mp4'), Buffer.alloc(80e6)];
+  padding.writeUInt32BE(padding.length);
+  padding.write('free', 4);
+  const index = clip.lastIndexOf('moov') - 4;
+  const long = Buffer.concat([clip.subarray(0, index), padding, clip.subarray(index)]);
+  const book = pdf(...Array(3_000).fill('one line of many characters on every page) Tj 0 -12 Td ('.repeat(9)));
+  const pod = await Pod.withIdentity(t);
+  const { place } = await addFolder(pod, { 'long.mp4': long, 'book.pdf': book });
+  assert.equal((await entryOf(pod, place, long)).duration_ms, 1500);
+  const { text: slice, truncated } = await entryOf(pod, place, book);
+  assert.deepEqual([truncated, Math.ceil(slice[2] / 1000)], [true, 1000]);
 });
 
 test('deriving leaves the end of a quota to the files', { skip }, async (t) => {

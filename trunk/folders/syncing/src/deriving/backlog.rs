@@ -182,7 +182,7 @@ impl Backlog {
         due.is_some()
     }
 
-    /// Queues a job of this device as if it were another's.
+    /// Queues a job of this device as if it were another's, which allows a download.
     pub fn defer(&mut self, job: Job, courtesy: Duration) {
         let courtesy = courtesy.max(Duration::from_millis(1));
         self.jobs.insert(Job { due: Instant::now() + courtesy, courtesy, ..job });
@@ -251,7 +251,8 @@ impl Backlog {
             files,
         };
         let now = Instant::now();
-        let waiting = self.jobs.iter().take_while(|job| job.due <= now).count() as u64;
+        let is_waiting = |job: &&Job| job.due <= now || job.failures > 0;
+        let waiting = self.jobs.iter().filter(is_waiting).count() as u64;
         (self.has_packs || self.has_media).then(|| DerivedFiles {
             waiting,
             paused: paused.filter(|_| waiting > 0).map(str::to_owned),

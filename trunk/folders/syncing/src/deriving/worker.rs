@@ -158,8 +158,9 @@ impl Worker {
                 {
                     backlog.defer(job, Timing::get().derive);
                 }
+                Err(error) if error.id == Problem::FILE_UNAVAILABLE.id => backlog.retry(job),
                 Err(error) => {
-                    tracing::debug!(%error, version = %job.version, "cannot derive from a file");
+                    tracing::warn!(%error, version = %job.version, "cannot derive from a file");
                     backlog.retry(job);
                 }
             }
