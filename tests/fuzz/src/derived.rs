@@ -1,7 +1,7 @@
 //! A pack of thumbnails or text that a member of a space wrote, and the first bytes of a file.
 
 use rhizome_files::media::Format;
-use rhizome_files::pack::{Builder, Pack, PackKind, Part};
+use rhizome_files::pack::{Builder, Entry, Pack, PackKind, Part};
 use rhizome_schema::Value;
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ pub fn run(bytes: &[u8]) -> u32 {
     let (opened, mut builder) = (BTreeMap::from_iter(first), Builder::default());
     pack.entries.iter().for_each(|entry| builder.carry(&pack, entry, &opened));
     let draft = builder.finish(pack.kind, pack.month.clone());
-    for slice in draft.entries.iter().flat_map(|entry| entry.slices()) {
+    for slice in draft.entries.iter().flat_map(Entry::slices) {
         let length = match &draft.parts[slice.0 as usize] {
             Part::New(bytes) => bytes.len() as u64,
             Part::Stored(part) => part.bytes,

@@ -13,6 +13,8 @@ import { PROGRAM, Pod, folderWith } from '../../console/test/pod.js';
 import { addTenant, linkDevice, startHost } from '../../hosting/admin/test/support.js';
 import { entriesOf, heic, looks, packsOf, pathOf, pdf, picture, sha256, skip, tagged, video } from './media.js';
 
+const skipLong = skip || (!process.env.RHIZOME_LONG && 'needs RHIZOME_LONG=1');
+
 const TAGS = [
   '-DateTimeOriginal=2019:03:04 10:15:00',
   '-OffsetTimeOriginal=+01:00',
@@ -208,6 +210,32 @@ test('the blocks of expired results are freed, and small packs are merged', { sk
   for (const entry of await entriesOf(pod, place)) assert.equal(looks(await entry.read(entry.preview)), '96x64 blue blue');
 });
 
+test('results that are lost with their device raise no alarm, and are derived again', { skip: skipLong }, async (t) => {
+  const [host, desktop] = [await startHost(t), await Pod.configured(t, { derive: false })];
+  await desktop.run('init', '--name', 'Ana', '--kind', 'desktop');
+  await desktop.addHost((await host.run('admin', 'invite', 'create', '--for', 'Ana', '--quota', '1GiB')).url);
+  const command = ['env', 'RHIZOME_TIMING=derive_ms=1', PROGRAM];
+  const laptop = await linkDevice(t, desktop, 'laptop', await Pod.configured(t, { command, upload_bandwidth: '64KiB' }));
+  // The limit holds its text back, but not the documents of its pack.
+  const page = () => Array.from({ length: 9 }, () => randomBytes(18).toString('hex')).join(') Tj 0 -12 Td (');
+  const book = pdf(...Array.from({ length: 3_000 }, page));
+  const { place } = await addFolder(desktop, { 'book.pdf': book });
+  await entryOf(desktop, place, book);
+  const [lost] = await packsOf(desktop, place);
+  await laptop.stop('SIGKILL');
+  await desktop.run('device', 'lost', 'second', '--confirm=second');
+  await eventually(async () => (await desktop.ask('status')).state.is, 'up-to-date');
+  await desktop.stop();
+  desktop.command = ['env', 'RHIZOME_DERIVE=true', PROGRAM];
+  await desktop.start();
+  await until('the pack is replaced', async () => {
+    await desktop.run('folder', 'expire', 'Photos', '--yes');
+    return (await packsOf(desktop, place)).every(({ id }) => id !== lost.id);
+  });
+  const entry = await entryOf(desktop, place, book);
+  assert.match(`${await entry.read(entry.text)}`, /^[0-9a-f]{36}\n/);
+});
+
 test('a program runs with limits and without secrets, and ends with its pod', async (t) => {
   const script = `#!/bin/sh
     PATH=/usr/bin:/bin
@@ -234,7 +262,7 @@ test('a program runs with limits and without secrets, and ends with its pod', as
   assert.deepEqual(readdirSync(join(pod.dir, 'decoding')), []);
 });
 
-test('a long video is read at its ends, and many pages of text are cut', { skip: skip || !process.env.RHIZOME_LONG }, async (t) => {
+test('a long video is read at its ends, and many pages of text are cut', { skip: skipLong }, async (t) => {
   // A box of padding before the index makes the video long.
   const [clip, padding] = [video('mp4'), Buffer.alloc(80e6)];
   padding.writeUInt32BE(padding.length);
