@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, readdirSync, rmSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
+import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { settled } from '../../../sdk/js/test/support/barrier.js';
@@ -11,6 +12,8 @@ import { eventually, passes, until, untilOk } from '../../../sdk/js/test/support
 import { PROGRAM, Pod, folderWith } from '../../console/test/pod.js';
 import { addTenant, linkDevice, startHost } from '../../hosting/admin/test/support.js';
 import { entriesOf, heic, looks, packsOf, pathOf, pdf, picture, sha256, skip, tagged, video } from './media.js';
+
+const skipLong = skip || (!process.env.RHIZOME_LONG && 'needs RHIZOME_LONG=1');
 
 const TAGS = [
   '-DateTimeOriginal=2019:03:04 10:15:00',
@@ -193,7 +196,7 @@ test('the blocks of expired results are freed, and small packs are merged', { sk
   writeFileSync(join(dir, 'letter.pdf'), letter);
   await entryOf(pod, place, letter);
   const [part] = (await packsOf(pod, place)).find(({ kind }) => kind === 'text').parts;
-  const digest = Buffer.from(part.$blob.link.$bytes, 'base64').subarray(-32);
+  const digest = Buffer.from(part.__blob__.link.$bytes, 'base64').subarray(-32);
   const isStored = () =>
     readdirSync(pod.dir, { recursive: true })
       .filter((path) => path.endsWith('.pack'))
@@ -205,6 +208,73 @@ test('the blocks of expired results are freed, and small packs are merged', { sk
   await passes('the text is deleted', () => assert.equal(isStored(), false));
   assert.deepEqual((await packsOf(pod, place, 'packs')).map(({ month, count }) => [month, count]), [['2019-03', 4]]);
   for (const entry of await entriesOf(pod, place)) assert.equal(looks(await entry.read(entry.preview)), '96x64 blue blue');
+});
+
+test('results that are lost with their device raise no alarm, and are derived again', { skip: skipLong }, async (t) => {
+  const [host, desktop] = [await startHost(t), await Pod.configured(t, { derive: false })];
+  await desktop.run('init', '--name', 'Ana', '--kind', 'desktop');
+  await desktop.addHost((await host.run('admin', 'invite', 'create', '--for', 'Ana', '--quota', '1GiB')).url);
+  const command = ['env', 'RHIZOME_TIMING=derive_ms=1', PROGRAM];
+  const laptop = await linkDevice(t, desktop, 'laptop', await Pod.configured(t, { command, upload_bandwidth: '64KiB' }));
+  // The limit holds its text back, but not the documents of its pack.
+  const page = () => Array.from({ length: 9 }, () => randomBytes(18).toString('hex')).join(') Tj 0 -12 Td (');
+  const book = pdf(...Array.from({ length: 3_000 }, page));
+  const { place } = await addFolder(desktop, { 'book.pdf': book });
+  await entryOf(desktop, place, book);
+  const [lost] = await packsOf(desktop, place);
+  await laptop.stop('SIGKILL');
+  await desktop.run('device', 'lost', 'second', '--confirm=second');
+  await eventually(async () => (await desktop.ask('status')).state.is, 'up-to-date');
+  await desktop.stop();
+  desktop.command = ['env', 'RHIZOME_DERIVE=true', PROGRAM];
+  await desktop.start();
+  await until('the pack is replaced', async () => {
+    await desktop.run('folder', 'expire', 'Photos', '--yes');
+    return (await packsOf(desktop, place)).every(({ id }) => id !== lost.id);
+  });
+  const entry = await entryOf(desktop, place, book);
+  assert.match(`${await entry.read(entry.text)}`, /^[0-9a-f]{36}\n/);
+});
+
+test('a program runs with limits and without secrets, and ends with its pod', async (t) => {
+  const script = `#!/bin/sh
+    PATH=/usr/bin:/bin
+    if grep -q hang input; then echo $$ > "$0.pid"; exec sleep 600; fi
+    if grep -q flood input; then kill -XFSZ $$; fi
+    echo "$(ulimit -d) $(ulimit -t) $(nice) $TOKEN."`;
+  const programs = await folderWith('bin');
+  writeFileSync(join(programs, 'pdftotext'), script, { mode: 0o755 });
+  const pod = await Pod.configured(t, { command: ['env', `PATH=${programs}`, 'TOKEN=secret', PROGRAM] });
+  await pod.run('init', '--name', 'Ana');
+  const { dir, place } = await addFolder(pod, { 'a.pdf': pdf('limits'), 'b.pdf': pdf('flood') });
+  const entry = await entryOf(pod, place, pdf('limits'));
+  assert.equal(`${await entry.read(entry.text)}`, `2097152 120 ${Math.min(19, getPriority() + 10)} .`);
+  await entryOf(pod, place, pdf('flood'), 'too-large');
+
+  writeFileSync(join(dir, 'c.pdf'), pdf('hang'));
+  const pid = await untilOk('the program hangs', () => Number(readFileSync(join(programs, 'pdftotext.pid'))));
+  writeFileSync(join(dir, 'later.txt'), 'sync goes on');
+  await pod.run('folder', 'wait');
+  await pod.ask('files.stat', { ...place, path: 'later.txt' });
+  await pod.stop();
+  const state = () => `${spawnSync('cat', [`/proc/${pid}/stat`]).stdout}`.split(' ')[2] ?? 'Z';
+  await until('the program has ended', () => state() === 'Z');
+  assert.deepEqual(readdirSync(join(pod.dir, 'decoding')), []);
+});
+
+test('a long video is read at its ends, and many pages of text are cut', { skip: skipLong }, async (t) => {
+  // A box of padding before the index makes the video long.
+  const [clip, padding] = [video('mp4'), Buffer.alloc(80e6)];
+  padding.writeUInt32BE(padding.length);
+  padding.write('free', 4);
+  const index = clip.lastIndexOf('moov') - 4;
+  const long = Buffer.concat([clip.subarray(0, index), padding, clip.subarray(index)]);
+  const book = pdf(...Array(3_000).fill('one line of many characters on every page) Tj 0 -12 Td ('.repeat(9)));
+  const pod = await Pod.withIdentity(t);
+  const { place } = await addFolder(pod, { 'long.mp4': long, 'book.pdf': book });
+  assert.equal((await entryOf(pod, place, long)).duration_ms, 1500);
+  const { text: slice, truncated } = await entryOf(pod, place, book);
+  assert.deepEqual([truncated, Math.ceil(slice[2] / 1000)], [true, 1000]);
 });
 
 test('deriving leaves the end of a quota to the files', { skip }, async (t) => {
