@@ -77,7 +77,9 @@ async function membersAt(pod, paths) {
 export async function takeout(world, { pod }) {
   await heal(world);
   const kept = await newTakeout(world, pod, 2);
-  for (const _ of ['first', 'again']) await run(pod, 'import takeout', kept.path);
+  await run(pod, 'import takeout', kept.path);
+  // The second import must add nothing.
+  await run(pod, 'import takeout', kept.path);
   world.albums.push({ title: kept.title, area: 'Photos', hashes: kept.hashes });
   const mistake = await newTakeout(world, pod, 1);
   const { batch } = await run(pod, 'import takeout', mistake.path);
