@@ -45,7 +45,9 @@ pub const TABLE: &[Row] = &[
     pure("trunk/documents/schema", &["root/block"]),
     pure("trunk/documents/lines", &["root/block", "trunk/documents/schema"]),
     pure("trunk/documents/files", &["trunk/documents/schema"]),
+    pure("trunk/documents/picture", &[]),
     pure("trunk/folders/folder", &["root/block", "trunk/documents/files"]),
+    pure("trunk/folders/extract", &[]),
     pure("trunk/sites/worker", &[]),
     pure(
         "trunk/documents/doc",
@@ -205,6 +207,15 @@ pub const TABLE: &[Row] = &[
         &["trunk/documents/schema", "trunk/documents/files", "trunk/documents/import"],
     ),
     io(
+        "trunk/folders/decoder",
+        &[
+            "trunk/documents/files",
+            "trunk/documents/picture",
+            "trunk/documents/import",
+            "trunk/folders/extract",
+        ],
+    ),
+    io(
         "trunk/interop/importing",
         &[
             "root/identity",
@@ -339,6 +350,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/fediverse/mastodon",
         &[
+            "trunk/documents/picture",
             "trunk/fediverse/activity",
             "trunk/documents/api",
             "trunk/daemon/home",
@@ -467,6 +479,26 @@ pub const TABLE: &[Row] = &[
             "trunk/daemon/node",
         ],
     ),
+    pure("trunk/sites/location", &[]),
+    io(
+        "trunk/sites/links",
+        &[
+            "root/identity",
+            "root/channel",
+            "trunk/documents/schema",
+            "trunk/documents/doc",
+            "trunk/documents/files",
+            "trunk/documents/api",
+            "trunk/documents/request",
+            "trunk/documents/handlers",
+            "trunk/sites/location",
+            "trunk/daemon/home",
+            "trunk/daemon/node",
+            "trunk/daemon/host",
+            "trunk/daemon/sharing",
+            "trunk/daemon/service",
+        ],
+    ),
     io(
         "trunk/console",
         &[
@@ -527,8 +559,25 @@ pub const TABLE: &[Row] = &[
         ],
     ),
     io(
+        "trunk/folders/searching",
+        &[
+            "root/block",
+            "root/log",
+            "trunk/documents/schema",
+            "trunk/documents/doc",
+            "trunk/documents/files",
+            "trunk/documents/api",
+            "trunk/documents/request",
+            "trunk/documents/handlers",
+            "trunk/daemon/node",
+            "trunk/daemon/sharing",
+            "trunk/daemon/service",
+        ],
+    ),
+    io(
         "trunk/runtime",
         &[
+            "trunk/folders/searching",
             "trunk/hosting/fleet",
             "root/seal",
             "root/identity",
@@ -537,6 +586,7 @@ pub const TABLE: &[Row] = &[
             "trunk/daemon/home",
             "trunk/daemon/sharing",
             "trunk/sites/gateway",
+            "trunk/sites/links",
             "trunk/fediverse/social",
             "trunk/fediverse/mastodon",
             "trunk/fediverse/posting",
@@ -584,6 +634,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/interop/mcp",
         &[
+            "trunk/documents/picture",
             "trunk/documents/import",
             "trunk/interop/dav",
             "trunk/documents/lines",
@@ -599,6 +650,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/cli",
         &[
+            "trunk/folders/decoder",
             "trunk/folders/directory",
             "trunk/backups/pinning",
             "trunk/documents/files",

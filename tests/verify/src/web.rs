@@ -21,7 +21,9 @@ pub const PURE: &[&str] = &[
     "rhizome-schema",
     "rhizome-lines",
     "rhizome-files",
+    "rhizome-picture",
     "rhizome-folder",
+    "rhizome-extract",
     "rhizome-worker",
     "rhizome-doc",
     "rhizome-engine",
@@ -35,6 +37,7 @@ pub const PURE: &[&str] = &[
     "rhizome-reduce",
     "rhizome-handlers",
     "rhizome-takeout",
+    "rhizome-location",
 ];
 
 /// The replica for JavaScript, which is made of them.

@@ -90,6 +90,9 @@ pub trait IdentityHook: Send + Sync {
         Ok(())
     }
 
+    /// The cloud peer `host` is about to be removed. It accepts no request afterwards.
+    async fn removing_host(&self, _node: &Node, _identity: &Arc<Identity>, _host: DeviceId) {}
+
     /// This device joined `identity` and brought the documents that it wrote as the device
     /// `earlier`. Runs before [`Self::documents_moved`], and may write to `identity`.
     ///
@@ -138,6 +141,20 @@ pub trait IdentityHook: Send + Sync {
 
     /// Attachments of an identity or space may be lost. Stores those that its backups have.
     async fn repair_from_backups(&self, _node: &Node, _replica: &Arc<Identity>) {}
+
+    /// Versions of a folder may have expired, and their contents are about to be released. Deletes
+    /// what was derived from them, and returns whether it wrote anything.
+    ///
+    /// # Errors
+    ///
+    /// An error ends the expiry pass before the release.
+    async fn versions_expired(
+        &self,
+        _replica: &Arc<Identity>,
+        _folder: rhizome_files::FolderId,
+    ) -> Result<bool, ApiError> {
+        Ok(false)
+    }
 
     /// Saves what belongs in the identity or space `replica`, but is only on the disk so far. It
     /// must end within a bounded time. The feature's holdings report what remains unsaved.

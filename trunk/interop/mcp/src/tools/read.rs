@@ -8,12 +8,14 @@ use crate::{field_types, output};
 use rhizome_api::data::{
     CompareOp, Direction, Document, Filter, GetRequest, OrderBy, QueryRequest,
 };
-use rhizome_api::search::{Hit, SearchRequest};
+use rhizome_api::file_search::{FileHit, FileSearchAnswer, FileSearchRequest};
+use rhizome_api::search::{Hit, SearchAnswer, SearchRequest};
 use rhizome_api::select::{Condition, Cursor, Selection};
-use rhizome_api::{ApiError, DataGet, DataQuery, DataSearchRanked, Problem};
+use rhizome_api::{ApiError, DataGet, DataQuery, DataSearchRanked, FilesSearch, Problem};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 const LIMIT_DEFAULT: u64 = 20;
@@ -28,7 +30,8 @@ const EXCERPT_BYTES_MAX: usize = 1 << 10;
 const ID: &str = "__name__";
 
 /// Searches the text of the allowed collections, also in allowed spaces, best matches first. Pass a
-/// result's `path` and `space` to `get`. The contents of files are not searched.
+/// result's `path` and `space` to `get`. Matches inside the PDF, office and text files of allowed
+/// folders come last, and have a `folder`. `files_not_searched` says what was left out.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Search {
@@ -88,6 +91,8 @@ impl Tool for Search {
         let limit = page_size(self.limit)?;
         let mut pod = authorizer.connect(self.space.clone()).await?;
         let by_phone = self.by_phone(&authorizer, &mut pod).await?;
+        let words = self.query.clone();
+        let covers_files = self.collection.is_none() && is_granted(&pod, "org.rhizome.files");
         let request = SearchRequest {
             app: own_app(),
             collection: None,
@@ -97,7 +102,17 @@ impl Tool for Search {
             offset: Some(self.offset.saturating_sub(by_phone.len() as u64)),
             ranked: true,
         };
-        let answer = pod.call::<DataSearchRanked>(request).await?;
+        let answer = match covers_files && !is_granted(&pod, rhizome_request::DEFAULT_APP) {
+            true => SearchAnswer::default(),
+            false => pod.call::<DataSearchRanked>(request).await?,
+        };
+        let found = answer.found + by_phone.len() as u64;
+        let offset = Some(self.offset.saturating_sub(found));
+        let inside = FileSearchRequest { words, limit: Some(limit), offset };
+        let files = match covers_files {
+            true => pod.call::<FilesSearch>(inside).await?,
+            false => FileSearchAnswer::default(),
+        };
         let show = |hit: &Hit| {
             // A bound document of another space is reached by its path alone.
             let space = hit.space.as_ref().filter(|space| pod.grant().spaces.contains(space));
@@ -115,18 +130,31 @@ impl Tool for Search {
             .map(show)
             .map(|it| if is_repeated(&it) { Value::Null } else { it });
         let all = by_phone.iter().skip(self.offset as usize).cloned().chain(ranked);
+        let all = all.chain(files.hits.iter().map(show_file));
         let mut results = output::fitting(all.take(limit as usize));
-        let (count, found) = (results.len() as u64, answer.found + by_phone.len() as u64);
+        let (count, found) = (results.len() as u64, found + files.found);
         results.retain(|it| !it.is_null());
         let end = self.offset.saturating_add(count);
+        let unavailable = BTreeSet::from_iter(answer.unavailable.iter().chain(&files.unavailable));
         Ok(json!({
             "results": results,
             "total": found.saturating_sub(count - results.len() as u64),
             "approximate": answer.approximate,
-            "unavailable_spaces": answer.unavailable,
+            "unavailable_spaces": unavailable,
+            "files_not_searched": Vec::from_iter(files.unsearched.iter().map(ToString::to_string)),
             "next_offset": (count > 0 && end < found).then_some(end),
         }))
     }
+}
+
+/// Whether the grant has any collection of `app`.
+fn is_granted(pod: &Connection, app: &str) -> bool {
+    let (access, prefix) = (&pod.grant().access, format!("/{app}/"));
+    access.read.iter().chain(&access.write).any(|it| it.starts_with(&prefix))
+}
+
+fn show_file(FileHit { folder_name, path, space, page, excerpt, .. }: &FileHit) -> Value {
+    json!({ "folder": folder_name, "path": path, "space": space, "page": page, "excerpt": excerpt })
 }
 
 impl Search {
