@@ -11,6 +11,7 @@ mod patches;
 mod pictures;
 #[cfg(test)]
 mod tests;
+mod webm;
 
 pub use patches::Patches;
 
@@ -18,15 +19,38 @@ pub use patches::Patches;
 const READ_BYTES_MAX: u64 = 256 << 20;
 
 /// Extensions whose formats are understood.
-const SUPPORTED: [&str; 14] = [
-    "jpg", "jpeg", "jpe", "png", "webp", "heic", "heif", "hif", "avif", "mp4", "m4v", "mov", "3gp",
-    "mp",
+const SUPPORTED: [&str; 17] = [
+    "jpg", "jpeg", "jpe", "png", "webp", "heic", "heif", "hif", "avif", "mp4", "m4v", "mov", "qt",
+    "3gp", "3g2", "mp", "webm",
 ];
 
+/// Extensions of sound in an MP4 container, which keeps its titles and chapters.
+const AUDIO: [&str; 4] = ["m4a", "m4b", "m4p", "m4r"];
+
 /// Extensions of other formats in which cameras store locations.
-const UNSUPPORTED: [&str; 17] = [
+const UNSUPPORTED: [&str; 23] = [
     "jxl", "tif", "tiff", "dng", "cr2", "cr3", "nef", "nrw", "arw", "raf", "orf", "rw2", "pef",
-    "xmp", "mts", "m2ts", "mkv",
+    "crw", "xmp", "mts", "m2ts", "mkv", "avi", "wmv", "asf", "flv", "ogv",
+];
+
+/// How such formats start, whatever the file is called: TIFF and the RAW formats that are built on
+/// it, other RAW formats, JPEG XL, JPEG 2000 and Photoshop.
+const UNSUPPORTED_SIGNATURES: [&[u8]; 15] = [
+    b"II*\0",
+    b"MM\0*",
+    b"II+\0",
+    b"MM\0+",
+    b"IIRO\x08",
+    b"IIRS\x08",
+    b"MMOR\0",
+    b"IIU\0",
+    b"FUJIFILMCCD",
+    b"FOVb",
+    b"\0MRM",
+    b"\0\0\0\x18ftypcrx ",
+    b"\0\0\0\x0cJXL ",
+    b"\0\0\0\x0cjP  ",
+    b"8BPS\0",
 ];
 
 /// Why a location cannot be removed.
@@ -60,12 +84,22 @@ pub fn plan(name: &str, length: u64, reader: Reader) -> Result<Patches, Location
     let (mut file, mut patches) = (File { length, reader }, Patches::default());
     let is_media = SUPPORTED.contains(&extension);
     match &file.read(0, length.min(12))?[..] {
+        start if UNSUPPORTED_SIGNATURES.iter().any(|it| start.starts_with(it)) => {
+            Err(LocationError::Unsupported)
+        }
         [0xff, 0xd8, 0xff, ..] => pictures::jpeg(&file.read(0, length)?, &mut patches),
         [0x89, b'P', b'N', b'G', ..] => pictures::png(&file.read(0, length)?, &mut patches),
         [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P'] => {
             pictures::webp(&file.read(0, length)?, &mut patches)
         }
-        [] | [b'G', b'I', b'F', b'8', ..] => Ok(()),
+        [b'G', b'I', b'F', b'8', b'7' | b'9', b'a', ..] => {
+            pictures::gif(&file.read(0, length)?, &mut patches)
+        }
+        [0x1a, 0x45, 0xdf, 0xa3, ..] if extension != "mka" => webm::clean(&mut file, &mut patches),
+        [0, _, _, _, b'f', b't', b'y', b'p', ..] if !AUDIO.contains(&extension) => {
+            movie::clean(&mut file, &mut patches)
+        }
+        [] => Ok(()),
         _ if is_media => movie::clean(&mut file, &mut patches),
         _ => Ok(()),
     }?;

@@ -1,4 +1,4 @@
-//! JPEG, PNG and WebP, which are sequences of segments. Each is read whole.
+//! JPEG, PNG, WebP and GIF, which are sequences of segments. Each is read whole.
 
 use crate::LocationError::{self, Damaged};
 use crate::patches::{Patches, reduced_exif};
@@ -15,6 +15,9 @@ const PNG_KEPT: [&[u8]; 16] = [
 const PNG_BLANK: &[u8] = b"blNk";
 
 const WEBP_KEPT: [&[u8]; 7] = [b"VP8 ", b"VP8L", b"VP8X", b"ALPH", b"ANIM", b"ANMF", b"ICCP"];
+
+/// The application extensions for looping and for the colour profile.
+const GIF_KEPT: [&[u8]; 3] = [b"\x0bNETSCAPE2.0", b"\x0bANIMEXTS1.0", b"\x0bICCRGBG1012"];
 
 fn span(range: Range<usize>) -> Range<u64> {
     range.start as u64..range.end as u64
@@ -99,4 +102,42 @@ pub(crate) fn webp(file: &[u8], patches: &mut Patches) -> Result<(), LocationErr
         }
     }
     Ok(())
+}
+
+pub(crate) fn gif(file: &[u8], patches: &mut Patches) -> Result<(), LocationError> {
+    let palette = |flags: u8| if flags & 0x80 == 0 { 0_usize } else { 6 << (flags & 7) };
+    let mut at = 13 + palette(array::<13>(file, 0)?[10]);
+    // Some encoders omit the trailer.
+    while at != file.len() {
+        let start = at;
+        at += match array::<1>(file, at)? {
+            [0x21] => 2,
+            [0x2c] => 11 + palette(array::<10>(file, at)?[9]),
+            [0x3b] => break,
+            _ => return Err(Damaged),
+        };
+        while let [length @ 1..=255] = array::<1>(file, at)? {
+            at += 1 + usize::from(length);
+        }
+        at += 1;
+        match &file[start..at] {
+            [0x2c, ..] | [0x21, 0xf9, ..] => {}
+            [0x21, 0xff, body @ ..] if GIF_KEPT.iter().any(|it| body.starts_with(it)) => {}
+            _ => patches.write(span(start..at), gif_comment(at - start)),
+        }
+    }
+    patches.blank(span(file.len().min(at + 1)..file.len()));
+    Ok(())
+}
+
+/// A comment of zeros. XMP is not split into sub-blocks, so its lengths are text and cannot stay.
+fn gif_comment(bytes: usize) -> Vec<u8> {
+    let mut comment = vec![0x21, 0xfe];
+    while let left @ 2.. = bytes - 1 - comment.len() {
+        // No sub-block has a single byte.
+        let block = if left == 257 { 255 } else { left.min(256) };
+        comment.push((block - 1) as u8);
+        comment.resize(comment.len() + block - 1, 0);
+    }
+    comment
 }

@@ -10,6 +10,11 @@ const PICTURES: [(&str, &[u8]); 4] = [
     ("a.HEIC", include_bytes!("../fixtures/located.heic")),
 ];
 const VIDEO: &[u8] = include_bytes!("../fixtures/located.mp4");
+const OTHERS: [(&str, &[u8]); 3] = [
+    ("a.mp4", VIDEO),
+    ("a.webm", include_bytes!("../fixtures/located.webm")),
+    ("a.gif", include_bytes!("../fixtures/located.gif")),
+];
 
 fn cleaned(name: &str, file: &[u8]) -> Result<Vec<u8>, LocationError> {
     let mut reader = |at: u64, bytes| Some(file[at as usize..][..bytes].to_vec());
@@ -50,6 +55,14 @@ fn a_video_loses_its_position_and_its_text_track() {
 }
 
 #[test]
+fn a_cleaned_file_still_follows_its_format() {
+    for (name, file) in OTHERS {
+        let clean = cleaned(name, file).unwrap();
+        assert_eq!(cleaned(name, &clean), Ok(clean), "{name}");
+    }
+}
+
+#[test]
 fn appended_data_is_blanked() {
     for (name, file) in PICTURES.into_iter().chain([("a.mp4", VIDEO)]) {
         let clean = cleaned(name, &[file, PICTURES[0].1].concat()).unwrap();
@@ -59,19 +72,26 @@ fn appended_data_is_blanked() {
 
 #[test]
 fn contents_decide_the_format_and_other_files_are_unchanged() {
-    for name in ["photo", "a.heic", "a.txt"] {
-        assert!(!has(&cleaned(name, PICTURES[0].1).unwrap(), "Zermatt"), "{name}");
+    for (real, file) in PICTURES.into_iter().chain(OTHERS) {
+        assert!(has(file, "Zermatt"), "{real}");
+        for name in [real, "photo", "a.heic", "a.txt"] {
+            assert!(!has(&cleaned(name, file).unwrap(), "Zermatt"), "{real} as {name}");
+        }
     }
+    for name in ["a.jpg", "a.srw", "scan"] {
+        assert_eq!(cleaned(name, b"II*\0 a TIFF file"), Err(LocationError::Unsupported));
+    }
+    assert_eq!(cleaned("song.m4a", VIDEO).unwrap(), VIDEO);
     assert_eq!(cleaned("a.txt", b"Zermatt").unwrap(), b"Zermatt");
     assert_eq!(cleaned("a.jpg", b""), Ok(Vec::new()));
-    assert_eq!(cleaned("a.jpg", b"II*\0 a TIFF file"), Err(LocationError::Damaged));
+    assert_eq!(cleaned("a.jpg", b"no picture at all"), Err(LocationError::Damaged));
     assert_eq!(cleaned("a.DNG", b"II*\0"), Err(LocationError::Unsupported));
     assert_eq!(plan("a.jpg", 9, &mut |_, _| None), Err(LocationError::Unreadable));
 }
 
 #[test]
 fn a_truncated_file_is_refused_or_has_no_place_name() {
-    for (name, file) in PICTURES.into_iter().chain([("a.mp4", VIDEO)]) {
+    for (name, file) in PICTURES.into_iter().chain(OTHERS) {
         for length in (0..file.len()).step_by(13) {
             let clean = cleaned(name, &file[..length]).unwrap_or_default();
             assert!(!has(&clean, "Zermatt"), "{name} at {length}");
