@@ -39,6 +39,16 @@ test('a link of version 1 opens', async (t) => {
   assert.deepEqual(await open(t), ['a/b.txt', 'Tea', 'Hello']);
 });
 
+test('a block is requested again after a lost connection', async (t) => {
+  const lost = new Set();
+  const loseOnce = (name, bytes) => {
+    if (name === 'head' || lost.has(name)) return bytes;
+    lost.add(name);
+    return new ReadableStream({ pull: (controller) => controller.error(new TypeError('terminated')) });
+  };
+  assert.deepEqual([await open(t, loseOnce), lost.size], [['a/b.txt', 'Tea', 'Hello'], 2]);
+});
+
 test('a changed, shortened or exchanged block is refused', async (t) => {
   const other = (name) => Object.entries(FIXTURE.blocks).find(([it]) => it !== name)[1];
   for (const change of [

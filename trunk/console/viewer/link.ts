@@ -13,6 +13,9 @@ const LISTING_BYTES_MAX = 64 * CHUNK_BYTES;
 
 const ATTEMPTS_MAX = 3;
 
+/** The pauses before a block is requested again. One lost request would discard a long download. */
+const RETRY_PAUSES_MS = [0, 1000, 4000];
+
 /** Blocks that are requested ahead of the one being read. */
 const AHEAD = 3;
 
@@ -22,6 +25,8 @@ const REFUSALS: Record<number, string> = {
   429: 'This link has reached its download limit. Ask the sender for a new one.',
   451: 'The operator of this server has disabled this link.',
 };
+const BUSY = 'The server cannot send this now. Try again later.';
+const UNREACHABLE = 'The server cannot be reached. Check your connection.';
 const DAMAGED = 'The server sent data that does not belong to this link.';
 const INCOMPLETE = 'The address is incomplete. Copy all of it, including the part after #.';
 
@@ -114,7 +119,7 @@ export class Link {
     const padded = Math.ceil(length / PADDING_BYTES) * PADDING_BYTES;
     const digest = await derive(fromHex(key), encode(`name ${number}`));
     const name = `${toHex(digest.slice(0, 16))}-${NONCE_BYTES + padded + TAG_BYTES}`;
-    const block = await this.#fetch(name, signal);
+    const block = await this.#fetch(name, signal, RETRY_PAUSES_MS);
     const cipher = await derive(fromHex(key), encode('cipher'));
     const chunk = await decrypt(cipher, name, block).catch(() => undefined);
     if (chunk?.length !== padded) throw new Error(DAMAGED);
@@ -129,12 +134,23 @@ export class Link {
     return new Uint8Array(await crypto.subtle.deriveBits(terms, material, 256));
   }
 
-  async #fetch(name: string, signal?: AbortSignal) {
-    const response = await fetch(`${this.#base}/${name}`, { signal }).catch((cause: unknown) => {
-      throw new Error('The server cannot be reached. Check your connection.', { cause });
-    });
-    if (response.ok) return new Uint8Array(await response.arrayBuffer());
-    throw new Error(REFUSALS[response.status] ?? 'The server cannot send this now. Try again later.');
+  async #fetch(name: string, signal?: AbortSignal, pausesMs: number[] = []): Promise<Bytes> {
+    const { status, bytes } = await get(`${this.#base}/${name}`, signal);
+    if (status === 200) return bytes;
+    if (REFUSALS[status]) throw new Error(REFUSALS[status]);
+    if (pausesMs.length === 0 || signal?.aborted) throw new Error(status ? BUSY : UNREACHABLE);
+    await new Promise((resolve) => setTimeout(resolve, pausesMs[0]));
+    return this.#fetch(name, signal, pausesMs.slice(1));
+  }
+}
+
+/** The status is 0 if the connection failed, also in the middle of the body. */
+async function get(address: string, signal?: AbortSignal) {
+  try {
+    const response = await fetch(address, { signal });
+    return { status: response.status, bytes: new Uint8Array(await response.arrayBuffer()) };
+  } catch {
+    return { status: 0, bytes: new Uint8Array() };
   }
 }
 

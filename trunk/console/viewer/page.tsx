@@ -8,6 +8,7 @@ import { Browse, filesIn } from './browse.tsx';
 import { Download, totalOf } from './download.tsx';
 import type { Listing, SharedFile } from './listing.ts';
 import { Preview } from './preview.tsx';
+import { useSwipe } from './swipe.ts';
 
 /** A file's path, or a directory's with a slash. The address keeps only the key. */
 function usePlace() {
@@ -36,6 +37,7 @@ export function Shared({ listing: { layout, title, files, omitted } }: { listing
     return to && (() => go(to.path, 'replaceState'));
   };
   const [previous, next] = [step(-1), step(1)];
+  useSwipe(previous, next);
   useEffect(() => {
     const turn = ({ key, target }: KeyboardEvent) => {
       if (target instanceof Element && target.closest('.preview')) return;

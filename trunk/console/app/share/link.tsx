@@ -82,7 +82,7 @@ function LinkForm({ target: { source, space }, close }: Props) {
           </select>
         </Field>
         <Field label="Password">
-          <input placeholder="Optional" autocomplete="off" value={password} onInput={(event) => choose({ password: event.currentTarget.value })} />
+          <input placeholder="Optional" autocomplete="off" spellcheck={false} value={password} onInput={(event) => choose({ password: event.currentTarget.value })} />
         </Field>
       </div>
       {peers.length > 1 && (
