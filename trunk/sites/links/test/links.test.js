@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { readFileSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Clock } from '../../../cli/test/clock.js';
@@ -18,6 +18,7 @@ const FILM = randomBytes(2 * MIB + 5);
 const FILES = {
   'Diary.md': 'A private diary',
   'tax.txt': 'A private tax return',
+  'Outbox/for-ben.txt': 'For Ben',
   'Trip 2/other.txt': 'A private neighbour',
   'Trip/.env': 'A private token',
   'Trip/Plan.md': 'Take the ferry ![[map.svg]] [[Diary]]',
@@ -43,8 +44,8 @@ test('links', async (t) => {
     return [...readDirectory(join(data, readdirSync(data)[0], id)).keys()];
   };
   const steps = [
-    aDirectoryAndNothingElse, followsItsSource, aFileIsFollowedThroughRenames, passwords, locations,
-    aSpace, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry, removingTheHost,
+    aDirectoryAndNothingElse, followsItsSource, aFileIsFollowedThroughRenames, hiddenFiles,
+    aLaterDirectoryStaysPrivate, passwords, locations, aSpace, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry, removingTheHost,
   ];
   await runSteps(t, steps, { clock, host, ana, vault, create, listed, blocks });
 });
@@ -101,6 +102,35 @@ async function aFileIsFollowedThroughRenames({ ana, vault, create }) {
   assert.equal(String((await shows(link, ['old.txt'])).files.get('old.txt')), 'A lease');
   await ana.ask('files.delete', { folder: 'Vault', path: 'old.txt' });
   await shows(link, []);
+}
+
+async function hiddenFiles({ ana }) {
+  await ana.ask('files.put', { folder: 'Vault', path: 'draft.txt', data: btoa('A draft') });
+  const link = (await run(ana, 'link create Vault/draft.txt')).link;
+  await ana.ask('files.move', { folder: 'Vault', path: 'draft.txt', to: '.trash/draft.txt' });
+  await shows(link, []);
+  for (const path of ['Vault/.trash', 'Vault/.trash/draft.txt']) {
+    assert.match((await attempt(ana, 'link create', path)).output, /hidden files are never shared/);
+  }
+}
+
+async function aLaterDirectoryStaysPrivate({ ana, vault, create, listed }) {
+  const link = await create('Outbox');
+  rmSync(join(vault, 'Outbox'), { recursive: true });
+  await shows(link, []);
+  await until('the list says why', async () => /shows nothing/.test((await listed(link)).reason));
+  const isStored = () => ana.ask('files.stat', { folder: 'Vault', path: 'Outbox' }).then(() => true, () => false);
+  await until('the directory is deleted', async () => !(await isStored()));
+  mkdirSync(join(vault, 'Outbox'));
+  writeFileSync(join(vault, 'Outbox/for-cleo.txt'), 'For Cleo');
+  await run(ana, 'folder wait Vault');
+  const later = await create('Outbox');
+  // The second update starts after a pass that has seen the new directory has ended.
+  for (const names of [['1.txt'], ['1.txt', '2.txt']]) {
+    writeFileSync(join(vault, 'Outbox', names.at(-1)), 'More');
+    await shows(later, [...names, 'for-cleo.txt']);
+  }
+  assert.equal((await visit(link.url)).files.size, 0);
 }
 
 async function passwords({ create }) {

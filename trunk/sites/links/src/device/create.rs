@@ -6,7 +6,7 @@ use super::contents::Reader;
 use super::manage::withdraw;
 use super::publish::Draft;
 use super::record::{Record, VERSION};
-use super::select::{self, Selection};
+use super::select::{self, Scans, Selection};
 use super::upkeep::{notice, source_caller};
 use crate::cipher::{HeadKey, Key};
 use crate::protocol::{Created, LIFETIME_S_MAX, LinkId, Request};
@@ -29,6 +29,8 @@ const TRAFFIC_BYTES_MIN: u64 = 10 << 30;
 
 const PATHS_MAX: usize = 100;
 
+const NOTHING_FOUND: &str = "found no file to share there; hidden files are never shared";
+
 /// Repeating the request cannot succeed after these, so the upload is not kept.
 const FINAL: [Problem; 4] = [Problem::QUOTA, Problem::DISK, Problem::TOO_LARGE, Problem::INVALID];
 
@@ -43,13 +45,15 @@ pub(crate) async fn create(
     node.save_files(replica.id()).await;
     let space = replica.is_space().then(|| replica.id().to_string());
     let unsaved = unsaved(&client, space.as_deref(), &request.source).await;
-    let source = block_in_place(|| select::pin(&replica, &request.source))?;
+    let mut scans = Scans::default();
+    let source = block_in_place(|| select::pin(&replica, &request.source, &mut scans))?;
     let reading = source_caller(node, &identity, space.as_deref(), &source).await?;
     let holder = reading.identity()?;
-    let selection = block_in_place(|| Selection::of(&holder, &source))?;
+    let selection = block_in_place(|| Selection::of(&holder, &source, &mut scans))?;
+    drop(scans);
     if selection.items.is_empty() {
         let causes = unsaved.iter().map(|it| format!("{}: {}", it.path, it.reason)).collect();
-        let error = ApiError::new(Problem::FILE_NOT_FOUND, "found no file to share there");
+        let error = ApiError::new(Problem::FILE_NOT_FOUND, NOTHING_FOUND);
         return Err(ApiError { causes, ..error });
     }
     if request.dry_run {
@@ -173,6 +177,7 @@ async fn register(
         head_key,
         title: selection.title.clone(),
         source: request.source.clone(),
+        directory: selection.directories.first().cloned(),
         space,
         originals: request.originals,
         snapshot: request.snapshot,

@@ -1,10 +1,10 @@
 //! The sources of links that are documents: notes and albums. All calls block.
 
 use super::contents::Contents;
-use super::select::{Files, Item, Selection};
+use super::select::{Item, Scans, Selection};
 use crate::listing::Layout;
 use rhizome_api::{ApiError, Problem};
-use rhizome_files::{BlobRef, Folder, NOTES, NoteScope, RelPath, is_hidden};
+use rhizome_files::{BlobRef, FileId, Folder, NOTES, NoteScope, RelPath, is_hidden};
 use rhizome_node::Identity;
 use rhizome_request::walk::Walk;
 use rhizome_request::{DEFAULT_APP, api_error};
@@ -76,7 +76,8 @@ pub(super) fn vault_notes(
 
 /// The note and its attachments. Notes that it links to or embeds are not included.
 pub(super) fn note(replica: &Identity, path: &str) -> Result<Selection, ApiError> {
-    let Some(fields) = get(replica, path)? else { return Ok(Selection::empty()) };
+    let fields = get(replica, path)?.filter(|it| !text(it, "path").is_some_and(is_hidden));
+    let Some(fields) = fields else { return Ok(Selection::empty()) };
     let title = text(&fields, "title").unwrap_or("Untitled");
     let titled = format!("{}.md", title.replace(['/', '\\'], "-"));
     let name = file_name(text(&fields, "path").unwrap_or(&titled));
@@ -115,7 +116,7 @@ pub(super) fn album_id(replica: &Identity, name: &str) -> Result<String, ApiErro
 }
 
 /// The album's photos with their captions, oldest first.
-pub(super) fn album(replica: &Identity, id: &str) -> Result<Selection, ApiError> {
+pub(super) fn album(replica: &Identity, id: &str, scans: &mut Scans) -> Result<Selection, ApiError> {
     let (first, mut title) = (format!("{ALBUMS}/{id}"), None);
     // The file ids and hashes of the members, by folder.
     let mut members = BTreeMap::<String, Vec<(String, String)>>::new();
@@ -139,13 +140,17 @@ pub(super) fn album(replica: &Identity, id: &str) -> Result<Selection, ApiError>
     let Some(title) = title else { return Ok(Selection::empty()) };
     let (mut dated, mut seen) = (Vec::new(), BTreeSet::new());
     for (folder, members) in members {
-        let files = Files::of(replica, &folder)?;
+        let files = scans.of(replica, &folder)?;
         let (by_id, by_hash) =
             (files.by(|it| it.file.to_string()), files.by(|it| it.sha256.to_string()));
         for (file, sha256) in members {
             let found = by_id.get(&file).or_else(|| by_hash.get(&sha256));
             let Some(version) = found.filter(|it| seen.insert(it.sha256)) else { continue };
-            let details = get(replica, &format!("{DETAILS}/{}", version.file))?;
+            let mut details = get(replica, &format!("{DETAILS}/{}", version.file))?;
+            // A restored file has a new id, and its details keep the old one.
+            if details.is_none() && file.parse::<FileId>().is_ok() {
+                details = get(replica, &format!("{DETAILS}/{file}"))?;
+            }
             let caption = details.as_ref().and_then(|it| text(it, "caption")).map(str::to_owned);
             let item = Item { caption, ..files.item(version.path.name(), version) };
             let corrected = details.as_ref().and_then(|it| text(it, "taken")).map(str::to_owned);

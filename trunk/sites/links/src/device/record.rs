@@ -37,6 +37,9 @@ pub(crate) struct Record {
     pub(super) head_key: HeadKey,
     pub(super) title: String,
     pub(super) source: LinkSource,
+    /// The `file` id of a shared directory, so that no later one with its path is shared.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) directory: Option<String>,
     pub(super) space: Option<String>,
     pub(super) originals: bool,
     pub(super) snapshot: bool,

@@ -9,6 +9,8 @@ use rhizome_files::pack::{Pack, PackKind, Slice, State};
 use rhizome_files::{Digest, Folder, FolderId, Kind, Version, is_hidden};
 use rhizome_handlers::files::{Versions, find_folder, parse_scope, stored_folder};
 use rhizome_node::Identity;
+use rhizome_identity::IdentityId;
+use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Keeps the record of a selection within the size of a document.
@@ -36,6 +38,9 @@ pub(super) struct Selection {
     pub(super) items: Vec<Item>,
     /// The number of hidden files and symbolic links that were left out.
     pub(super) hidden: u64,
+    /// The `file` ids of the selected directory: none if it has no version, and several while
+    /// concurrent ones are not resolved.
+    pub(super) directories: Vec<String>,
 }
 
 impl Selection {
@@ -55,23 +60,28 @@ impl Selection {
                 item.path = format!("{stem} ({number}){extension}");
             }
         }
-        Self { layout, title, items, hidden: 0 }
+        Self { layout, title, items, hidden: 0, directories: Vec::new() }
+    }
+
+    /// Empty if another directory has taken the path of the one with this `file` id.
+    pub(super) fn of_directory(self, id: Option<&String>) -> Self {
+        if id.is_none_or(|id| self.directories.contains(id)) { self } else { Self::empty() }
     }
 
     /// Reads the index, which blocks. `source` must come from [`pin`].
-    pub(super) fn of(replica: &Identity, source: &LinkSource) -> Result<Self, ApiError> {
+    pub(super) fn of(replica: &Identity, source: &LinkSource, scans: &mut Scans) -> Result<Self, ApiError> {
         match source {
-            LinkSource::Path { folder, path } => directory(replica, folder, path),
-            LinkSource::Files { files } => chosen(replica, files),
+            LinkSource::Path { folder, path } => directory(replica, scans.of(replica, folder)?, path),
+            LinkSource::Files { files } => chosen(replica, files, scans),
             LinkSource::Note { note } => documents::note(replica, note),
-            LinkSource::Album { album } => documents::album(replica, album),
+            LinkSource::Album { album } => documents::album(replica, album, scans),
         }
     }
 }
 
 /// Replaces names with ids. A link to a file then follows it through renames, and never shows
 /// another file that takes its path.
-pub(super) fn pin(replica: &Identity, source: &LinkSource) -> Result<LinkSource, ApiError> {
+pub(super) fn pin(replica: &Identity, source: &LinkSource, scans: &mut Scans) -> Result<LinkSource, ApiError> {
     let find = |name: &str| {
         let error = ApiError::new(Problem::FILE_NOT_FOUND, format!("no folder is named `{name}`"));
         find_folder(replica, name)?.ok_or_else(|| error.hint("rhizome folder list"))
@@ -81,7 +91,7 @@ pub(super) fn pin(replica: &Identity, source: &LinkSource) -> Result<LinkSource,
             let (folder, path) = (find(folder)?, parse_scope(path)?);
             let (id, path) = (folder.id().to_string(), path.map(|it| it.to_string()));
             let path = path.unwrap_or_default();
-            let files = Files::of(replica, &id)?;
+            let files = scans.of(replica, &id)?;
             let file = files.versions.iter().find(|it| it.path.as_str() == path);
             let mut notes = documents::vault_notes(replica, &folder)?;
             match (notes.remove(&path), file) {
@@ -110,11 +120,25 @@ pub(super) fn pin(replica: &Identity, source: &LinkSource) -> Result<LinkSource,
     })
 }
 
+/// The folders that were read, so that several links into one folder read it once.
+#[derive(Default)]
+pub(super) struct Scans(BTreeMap<(IdentityId, String), Files>);
+
+impl Scans {
+    pub(super) fn of(&mut self, replica: &Identity, folder: &str) -> Result<&Files, ApiError> {
+        Ok(match self.0.entry((replica.id(), folder.to_owned())) {
+            Entry::Occupied(known) => known.into_mut(),
+            Entry::Vacant(free) => free.insert(Files::of(replica, folder)?),
+        })
+    }
+}
+
 /// The current files and symbolic links of a folder, the newest version first.
 pub(super) struct Files {
     id: FolderId,
     folder: Option<Folder>,
-    pub(super) versions: Vec<Version>,
+    versions: Vec<Version>,
+    directories: Vec<Version>,
     derived: BTreeMap<Digest, Derived>,
 }
 
@@ -126,18 +150,18 @@ struct Derived {
 }
 
 impl Files {
-    pub(super) fn of(replica: &Identity, id: &str) -> Result<Self, ApiError> {
+    fn of(replica: &Identity, id: &str) -> Result<Self, ApiError> {
         let invalid = || ApiError::new(Problem::INVALID, format!("`{id}` is not a folder id"));
         let id = id.parse().map_err(|_| invalid())?;
         let folder = stored_folder(replica, id)?.filter(|folder| !folder.is_deleted());
         let mut versions = Vec::new();
         if folder.is_some() {
             Versions::new(replica, id).each(&mut |version| {
-                let is_wanted = |it: &Version| it.is_current() && it.kind != Kind::Directory;
-                versions.extend(version.ok().filter(is_wanted));
+                versions.extend(version.ok().filter(Version::is_current));
             })?;
         }
         versions.sort_by_key(|version| std::cmp::Reverse((version.from_ms, version.id)));
+        let (directories, versions) = versions.into_iter().partition(|it| it.kind == Kind::Directory);
         let mut derived = BTreeMap::new();
         Versions::new(replica, id).each_pack(&mut |Pack { kind, entries, parts, .. }| {
             let range = |Slice(part, offset, bytes)| {
@@ -152,12 +176,14 @@ impl Files {
                 }
             }
         })?;
-        Ok(Self { id, folder, versions, derived })
+        Ok(Self { id, folder, versions, directories, derived })
     }
 
-    /// The regular files, by a key. Of several, the newest counts.
+    /// The regular files, by a key. Of several, the newest counts. Hidden ones are left out, also
+    /// because editors and file managers delete a file by moving it to a directory like `.trash`.
     pub(super) fn by(&self, key: impl Fn(&Version) -> String) -> BTreeMap<String, &Version> {
         let files = self.versions.iter().rev().filter(|version| version.kind == Kind::File);
+        let files = files.filter(|version| !is_hidden(version.path.as_str()));
         files.map(|version| (key(version), version)).collect()
     }
 
@@ -179,8 +205,7 @@ impl Files {
     }
 }
 
-fn directory(replica: &Identity, folder: &str, path: &str) -> Result<Selection, ApiError> {
-    let files = Files::of(replica, folder)?;
+fn directory(replica: &Identity, files: &Files, path: &str) -> Result<Selection, ApiError> {
     let Some(folder) = &files.folder else { return Ok(Selection::empty()) };
     let prefix = if path.is_empty() { String::new() } else { format!("{path}/") };
     let mut items = BTreeMap::new();
@@ -188,22 +213,22 @@ fn directory(replica: &Identity, folder: &str, path: &str) -> Result<Selection, 
         items.extend(path.strip_prefix(&prefix).map(|it| (it.to_owned(), files.item(it, version))));
     }
     for (path, (_, contents)) in documents::vault_notes(replica, folder)? {
-        let Some(path) = path.strip_prefix(&prefix) else { continue };
+        let Some(path) = path.strip_prefix(&prefix).filter(|_| !is_hidden(&path)) else { continue };
         items.insert(path.to_owned(), Item::new(path.to_owned(), contents));
     }
-    let is_symlink =
-        |it: &&Version| it.kind == Kind::Symlink && it.path.as_str().starts_with(&prefix);
-    let found = items.len() + files.versions.iter().filter(is_symlink).count();
-    let items = Vec::from_iter(items.into_values().filter(|item| !is_hidden(&item.path)));
+    let inside = files.versions.iter().filter(|it| it.path.as_str().starts_with(&prefix));
+    let hidden = inside.filter(|it| it.kind == Kind::Symlink || is_hidden(it.path.as_str()));
+    let (hidden, items) = (hidden.count() as u64, items.into_values().collect());
+    let directories = files.directories.iter().filter(|it| it.path.as_str() == path);
+    let directories = directories.map(|it| it.file.to_string()).collect();
     let title = path.rsplit('/').next().filter(|it| !it.is_empty()).unwrap_or(folder.name.as_str());
-    let hidden = (found - items.len()) as u64;
-    Ok(Selection { hidden, ..Selection::new(Layout::Folder, title.to_owned(), items) })
+    Ok(Selection { hidden, directories, ..Selection::new(Layout::Folder, title.to_owned(), items) })
 }
 
-fn chosen(replica: &Identity, chosen: &[LinkedFile]) -> Result<Selection, ApiError> {
+fn chosen(replica: &Identity, chosen: &[LinkedFile], scans: &mut Scans) -> Result<Selection, ApiError> {
     let mut items = Vec::new();
     for folder in BTreeSet::from_iter(chosen.iter().map(|it| &it.folder)) {
-        let files = Files::of(replica, folder)?;
+        let files = scans.of(replica, folder)?;
         let mut by_id = files.by(|version| version.file.to_string());
         for file in chosen.iter().filter(|it| it.folder == *folder) {
             items.extend(by_id.remove(&file.file).map(|it| files.item(it.path.name(), it)));

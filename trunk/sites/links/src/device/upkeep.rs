@@ -7,7 +7,7 @@ use super::contents::Reader;
 use super::manage::withdraw;
 use super::publish::Draft;
 use super::record::Record;
-use super::select::Selection;
+use super::select::{Scans, Selection};
 use crate::protocol::{LinkId, Status};
 use futures_util::future::select_all;
 use rhizome_api::format::counted;
@@ -37,6 +37,8 @@ const KEYRING_INTERVAL: Duration = Duration::from_secs(30);
 const CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
+const EMPTY: &str = "it shows nothing: its source is empty, or was moved or deleted";
+
 /// Runs until the identity closes.
 pub(crate) async fn run(node: Node, identity: Arc<Identity>) {
     let work = async {
@@ -61,6 +63,7 @@ pub(crate) async fn run(node: Node, identity: Arc<Identity>) {
             (upkeep.pulses, upkeep.reading, upkeep.is_done) = (vec![pulse], Duration::ZERO, true);
             // Boxed, so that identities without links do not carry the large future.
             Box::pin(upkeep.pass(&node, &identity, records)).await;
+            upkeep.scans = Scans::default();
             let written = select_all(upkeep.pulses.iter_mut().map(|it| Box::pin(it.changed())));
             tokio::select! {
                 _ = written => {}
@@ -120,6 +123,8 @@ struct Upkeep {
     checked: BTreeMap<LinkId, Checked>,
     /// Of the replicas that the last pass read.
     pulses: Vec<watch::Receiver<Pulse>>,
+    /// The folders that this pass has read since its last upload.
+    scans: Scans,
     /// How long it took to read them.
     reading: Duration,
     /// Whether it left nothing to retry.
@@ -171,7 +176,8 @@ impl Upkeep {
         {
             return last.outcome.clone();
         }
-        let (outcome, at) = (reconcile(client, record, source, statuses).await, Instant::now());
+        let outcome = reconcile(client, record, source, statuses, &mut self.scans).await;
+        let at = Instant::now();
         let checked = Checked { revision, connection, has_ended, outcome: outcome.clone(), at };
         self.checked.insert(record.id.clone(), checked);
         outcome
@@ -194,9 +200,9 @@ impl Upkeep {
             return Err(ApiError::new(Problem::ABORTED, "this device is still syncing"));
         }
         let started = Instant::now();
-        let selection = block_in_place(|| Selection::of(&replica, &record.source))?;
+        let selection = block_in_place(|| Selection::of(&replica, &record.source, &mut self.scans))?;
         self.reading += started.elapsed();
-        Ok((caller, selection))
+        Ok((caller, selection.of_directory(record.directory.as_ref())))
     }
 }
 
@@ -206,6 +212,7 @@ async fn reconcile(
     record: &mut Record,
     source: Option<(Caller, Selection)>,
     statuses: &mut Option<Vec<Status>>,
+    scans: &mut Scans,
 ) -> Result<bool, ApiError> {
     let statuses = match statuses {
         Some(statuses) => statuses,
@@ -226,15 +233,21 @@ async fn reconcile(
         return Ok(false);
     }
     let (draft, activity) = (Draft::new(record, &selection), client.node.state::<Activity>());
+    let emptiness = selection.items.is_empty().then(|| EMPTY.to_owned());
     if draft.revision() == status.revision {
+        if emptiness.is_some() {
+            activity.omissions.set(&record.id, emptiness);
+        }
         return Ok(true);
     }
+    // An upload can take hours, and the next link must not bring back what is deleted meanwhile.
+    *scans = Scans::default();
     let replica = caller.identity()?;
     let publishing = draft.publish(client, Reader::new(caller), None);
     let published = replica.handle.while_open(publishing).await??;
     match notice(&published.omitted) {
         Some(notice) if published.may_grow => return Err(ApiError::new(Problem::PARTIAL, notice)),
-        notice => activity.omissions.set(&record.id, notice),
+        notice => activity.omissions.set(&record.id, notice.or(emptiness)),
     }
     Ok(true)
 }
