@@ -10,7 +10,7 @@ import { readDirectory } from '../../../cli/test/household/areas.js';
 import { attempt, run } from '../../../cli/test/household/commands.js';
 import { Pod, ROOT, folderWith, until } from '../../../console/test/pod.js';
 import { runSteps } from '../../../console/test/steps.js';
-import { MIB, startHost, tenant } from '../../site/test/support.js';
+import { MIB, get, startHost, tenant } from '../../site/test/support.js';
 import { statusOf, visit } from './support.js';
 
 const located = (name) => readFileSync(join(ROOT, 'trunk/sites/location/fixtures', name));
@@ -45,7 +45,7 @@ test('links', async (t) => {
   };
   const steps = [
     aDirectoryAndNothingElse, followsItsSource, aFileIsFollowedThroughRenames, hiddenFiles,
-    aLaterDirectoryStaysPrivate, passwords, locations, aSpace, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry, removingTheHost,
+    aLaterDirectoryStaysPrivate, policy, passwords, locations, aSpace, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry, removingTheHost,
   ];
   await runSteps(t, steps, { clock, host, ana, vault, create, listed, blocks });
 });
@@ -131,6 +131,17 @@ async function aLaterDirectoryStaysPrivate({ ana, vault, create, listed }) {
     await shows(later, [...names, 'for-cleo.txt']);
   }
   assert.equal((await visit(link.url)).files.size, 0);
+}
+
+async function policy({ trip }) {
+  const { origin, pathname } = new URL(trip.url);
+  const sources = async (host) => {
+    const { headers } = await get(origin, pathname, { host });
+    return /^sandbox .*connect-src ([^;]*);/.exec(headers['content-security-policy'])[1];
+  };
+  // WebKit refuses every request that only 'self' allows.
+  assert.equal(await sources('pods.test:8443'), "'self' https://pods.test:*/link/ http://pods.test:*/link/");
+  assert.equal(await sources('*'), "'self'");
 }
 
 async function passwords({ create }) {

@@ -23,7 +23,8 @@ pub(crate) fn clean(file: &mut File, patches: &mut Patches) -> Result<(), Locati
         let header = file.read(at, (file.length - at).min(16))?;
         let mut fields = Fields(&header);
         let ((id, _), (size, width)) = (number(&mut fields)?, number(&mut fields)?);
-        let (start, unknown) = (at + (header.len() - fields.0.len()) as u64, (1_u64 << (7 * width)) - 1);
+        let (start, unknown) =
+            (at + (header.len() - fields.0.len()) as u64, (1_u64 << (7 * width)) - 1);
         let size = Some(size & unknown).filter(|size| *size != unknown);
         at = match (id, size) {
             (SEGMENT, _) | (CLUSTER, None) => start,

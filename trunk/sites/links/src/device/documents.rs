@@ -116,7 +116,11 @@ pub(super) fn album_id(replica: &Identity, name: &str) -> Result<String, ApiErro
 }
 
 /// The album's photos with their captions, oldest first.
-pub(super) fn album(replica: &Identity, id: &str, scans: &mut Scans) -> Result<Selection, ApiError> {
+pub(super) fn album(
+    replica: &Identity,
+    id: &str,
+    scans: &mut Scans,
+) -> Result<Selection, ApiError> {
     let (first, mut title) = (format!("{ALBUMS}/{id}"), None);
     // The file ids and hashes of the members, by folder.
     let mut members = BTreeMap::<String, Vec<(String, String)>>::new();

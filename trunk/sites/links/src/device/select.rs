@@ -8,8 +8,8 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_files::pack::{Pack, PackKind, Slice, State};
 use rhizome_files::{Digest, Folder, FolderId, Kind, Version, is_hidden};
 use rhizome_handlers::files::{Versions, find_folder, parse_scope, stored_folder};
-use rhizome_node::Identity;
 use rhizome_identity::IdentityId;
+use rhizome_node::Identity;
 use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -69,9 +69,15 @@ impl Selection {
     }
 
     /// Reads the index, which blocks. `source` must come from [`pin`].
-    pub(super) fn of(replica: &Identity, source: &LinkSource, scans: &mut Scans) -> Result<Self, ApiError> {
+    pub(super) fn of(
+        replica: &Identity,
+        source: &LinkSource,
+        scans: &mut Scans,
+    ) -> Result<Self, ApiError> {
         match source {
-            LinkSource::Path { folder, path } => directory(replica, scans.of(replica, folder)?, path),
+            LinkSource::Path { folder, path } => {
+                directory(replica, scans.of(replica, folder)?, path)
+            }
             LinkSource::Files { files } => chosen(replica, files, scans),
             LinkSource::Note { note } => documents::note(replica, note),
             LinkSource::Album { album } => documents::album(replica, album, scans),
@@ -81,7 +87,11 @@ impl Selection {
 
 /// Replaces names with ids. A link to a file then follows it through renames, and never shows
 /// another file that takes its path.
-pub(super) fn pin(replica: &Identity, source: &LinkSource, scans: &mut Scans) -> Result<LinkSource, ApiError> {
+pub(super) fn pin(
+    replica: &Identity,
+    source: &LinkSource,
+    scans: &mut Scans,
+) -> Result<LinkSource, ApiError> {
     let find = |name: &str| {
         let error = ApiError::new(Problem::FILE_NOT_FOUND, format!("no folder is named `{name}`"));
         find_folder(replica, name)?.ok_or_else(|| error.hint("rhizome folder list"))
@@ -161,7 +171,8 @@ impl Files {
             })?;
         }
         versions.sort_by_key(|version| std::cmp::Reverse((version.from_ms, version.id)));
-        let (directories, versions) = versions.into_iter().partition(|it| it.kind == Kind::Directory);
+        let (directories, versions) =
+            versions.into_iter().partition(|it| it.kind == Kind::Directory);
         let mut derived = BTreeMap::new();
         Versions::new(replica, id).each_pack(&mut |Pack { kind, entries, parts, .. }| {
             let range = |Slice(part, offset, bytes)| {
@@ -225,7 +236,11 @@ fn directory(replica: &Identity, files: &Files, path: &str) -> Result<Selection,
     Ok(Selection { hidden, directories, ..Selection::new(Layout::Folder, title.to_owned(), items) })
 }
 
-fn chosen(replica: &Identity, chosen: &[LinkedFile], scans: &mut Scans) -> Result<Selection, ApiError> {
+fn chosen(
+    replica: &Identity,
+    chosen: &[LinkedFile],
+    scans: &mut Scans,
+) -> Result<Selection, ApiError> {
     let mut items = Vec::new();
     for folder in BTreeSet::from_iter(chosen.iter().map(|it| &it.folder)) {
         let files = scans.of(replica, folder)?;

@@ -200,7 +200,8 @@ impl Upkeep {
             return Err(ApiError::new(Problem::ABORTED, "this device is still syncing"));
         }
         let started = Instant::now();
-        let selection = block_in_place(|| Selection::of(&replica, &record.source, &mut self.scans))?;
+        let selection =
+            block_in_place(|| Selection::of(&replica, &record.source, &mut self.scans))?;
         self.reading += started.elapsed();
         Ok((caller, selection.of_directory(record.directory.as_ref())))
     }

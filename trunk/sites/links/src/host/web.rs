@@ -46,8 +46,7 @@ const POLICY: &str = "sandbox allow-scripts allow-forms allow-downloads allow-po
     form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; \
     trusted-types 'none'";
 
-const HEADERS: [(&str, &str); 6] = [
-    ("content-security-policy", POLICY),
+const HEADERS: [(&str, &str); 5] = [
     // To the sandboxed page, its own server is another origin.
     ("access-control-allow-origin", "*"),
     ("x-content-type-options", "nosniff"),
@@ -60,16 +59,32 @@ const HEADERS: [(&str, &str); 6] = [
 static READS: Semaphore = Semaphore::const_new(16);
 
 pub(crate) fn routes() -> Router<Node> {
-    let secure = async |mut response: Response| {
-        for (name, value) in HEADERS {
-            response.headers_mut().insert(name, HeaderValue::from_static(value));
-        }
-        response
-    };
     Router::new()
         .route("/link/{name}", get(viewer))
         .route("/link/{id}/{name}", get(content))
-        .route_layer(map_response(secure))
+        .route_layer(map_response(add_headers))
+}
+
+async fn add_headers(uri: Uri, request: HeaderMap, mut response: Response) -> Response {
+    let host = request.get(header::HOST).and_then(|it| it.to_str().ok()).or_else(|| uri.host());
+    let headers = response.headers_mut();
+    headers.insert(header::CONTENT_SECURITY_POLICY, policy(host.unwrap_or_default()));
+    for (name, value) in HEADERS {
+        headers.insert(name, HeaderValue::from_static(value));
+    }
+    response
+}
+
+/// In WebKit, `'self'` matches no request of a sandboxed page, so the policy also names the host.
+/// A reverse proxy may have changed the scheme and the port.
+fn policy(host: &str) -> HeaderValue {
+    let name = host.split(':').next().unwrap_or_default();
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b".-".contains(&byte);
+    if name.is_empty() || !name.bytes().all(is_plain) {
+        return HeaderValue::from_static(POLICY);
+    }
+    let sources = format!("'self' https://{name}:*/link/ http://{name}:*/link/");
+    HeaderValue::from_str(&POLICY.replace("'self'", &sources)).expect("the policy is ASCII")
 }
 
 /// Where a tenant's links open.
