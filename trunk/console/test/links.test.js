@@ -152,6 +152,15 @@ async function album({ visitors: [ben], albumUrl }) {
   await ben.seesImage(ben.root.locator('.preview img'));
   await ben.audit('link-photo');
   assert.ok(!readFileSync(await ben.download('Download')).includes('Zermatt'));
+  const title = ben.root.getByRole('heading', { level: 1 });
+  const isFirst = await ben.control('Previous').isDisabled();
+  await ben.root.locator('.preview img').evaluate((target, by) => {
+    for (const [type, clientX] of [['touchstart', 200], ['touchend', 200 + by]]) {
+      const touches = [new globalThis.Touch({ identifier: 0, target, clientX })];
+      target.dispatchEvent(new globalThis.TouchEvent(type, { touches, changedTouches: touches, bubbles: true }));
+    }
+  }, isFirst ? -100 : 100);
+  await title.getByText('b.png').waitFor();
 }
 
 async function revoke({ browser, pod, visitors: [, cleo, dan] }) {

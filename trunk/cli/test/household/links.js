@@ -31,6 +31,8 @@ export async function shareByLink(world, { pod, area, wait }) {
     const expected = () => new Map(own().map(([path, bytes]) => [path.slice(SHARED.length + 1), bytes]));
     const served = async () => (await visit(data.link.url)).files;
     await verify(world, 'linked', { expected, served });
+    // The directory may be new, and a link shows no other one that is created at its path.
+    await heal(world);
     await create(world, holders.find((it) => it !== pod) ?? pod, area, SHARED);
     await heal(world);
     await verify(world, 'followed', { expected, served });

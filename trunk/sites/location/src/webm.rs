@@ -15,7 +15,7 @@ const VOID: u8 = 0xec;
 const ELEMENTS_MAX: usize = 2_000_000;
 
 pub(crate) fn clean(file: &mut File, patches: &mut Patches) -> Result<(), LocationError> {
-    let mut at = 0;
+    let mut at = 0_u64;
     for _ in 0..ELEMENTS_MAX {
         if at == file.length {
             return Ok(());
@@ -50,7 +50,7 @@ fn empty(body: Range<u64>, patches: &mut Patches) {
     let padding = match body.end - body.start {
         0..2 => Vec::new(),
         bytes @ 2..9 => vec![VOID, 0x80 | (bytes - 2) as u8],
-        bytes => [&[VOID][..], &((1 << 56) | (bytes - 9)).to_be_bytes()].concat(),
+        bytes => [&[VOID][..], &((1_u64 << 56) | (bytes - 9)).to_be_bytes()].concat(),
     };
     patches.write(body, padding);
 }
