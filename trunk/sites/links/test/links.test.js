@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { readFileSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Clock } from '../../../cli/test/clock.js';
@@ -10,7 +10,7 @@ import { readDirectory } from '../../../cli/test/household/areas.js';
 import { attempt, run } from '../../../cli/test/household/commands.js';
 import { Pod, ROOT, folderWith, until } from '../../../console/test/pod.js';
 import { runSteps } from '../../../console/test/steps.js';
-import { MIB, startHost, tenant } from '../../site/test/support.js';
+import { MIB, get, startHost, tenant } from '../../site/test/support.js';
 import { statusOf, visit } from './support.js';
 
 const located = (name) => readFileSync(join(ROOT, 'trunk/sites/location/fixtures', name));
@@ -18,6 +18,7 @@ const FILM = randomBytes(2 * MIB + 5);
 const FILES = {
   'Diary.md': 'A private diary',
   'tax.txt': 'A private tax return',
+  'Outbox/for-ben.txt': 'For Ben',
   'Trip 2/other.txt': 'A private neighbour',
   'Trip/.env': 'A private token',
   'Trip/Plan.md': 'Take the ferry ![[map.svg]] [[Diary]]',
@@ -43,8 +44,8 @@ test('links', async (t) => {
     return [...readDirectory(join(data, readdirSync(data)[0], id)).keys()];
   };
   const steps = [
-    aDirectoryAndNothingElse, followsItsSource, aFileIsFollowedThroughRenames, passwords, locations,
-    aSpace, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry, removingTheHost,
+    aDirectoryAndNothingElse, followsItsSource, aFileIsFollowedThroughRenames, hiddenFiles,
+    aLaterDirectoryStaysPrivate, policy, passwords, locations, aSpace, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry, removingTheHost,
   ];
   await runSteps(t, steps, { clock, host, ana, vault, create, listed, blocks });
 });
@@ -101,6 +102,46 @@ async function aFileIsFollowedThroughRenames({ ana, vault, create }) {
   assert.equal(String((await shows(link, ['old.txt'])).files.get('old.txt')), 'A lease');
   await ana.ask('files.delete', { folder: 'Vault', path: 'old.txt' });
   await shows(link, []);
+}
+
+async function hiddenFiles({ ana }) {
+  await ana.ask('files.put', { folder: 'Vault', path: 'draft.txt', data: btoa('A draft') });
+  const link = (await run(ana, 'link create Vault/draft.txt')).link;
+  await ana.ask('files.move', { folder: 'Vault', path: 'draft.txt', to: '.trash/draft.txt' });
+  await shows(link, []);
+  for (const path of ['Vault/.trash', 'Vault/.trash/draft.txt']) {
+    assert.match((await attempt(ana, 'link create', path)).output, /hidden files are never shared/);
+  }
+}
+
+async function aLaterDirectoryStaysPrivate({ ana, vault, create, listed }) {
+  const link = await create('Outbox');
+  rmSync(join(vault, 'Outbox'), { recursive: true });
+  await shows(link, []);
+  await until('the list says why', async () => /shows nothing/.test((await listed(link)).reason));
+  const isStored = () => ana.ask('files.stat', { folder: 'Vault', path: 'Outbox' }).then(() => true, () => false);
+  await until('the directory is deleted', async () => !(await isStored()));
+  mkdirSync(join(vault, 'Outbox'));
+  writeFileSync(join(vault, 'Outbox/for-cleo.txt'), 'For Cleo');
+  await run(ana, 'folder wait Vault');
+  const later = await create('Outbox');
+  // The second update starts after a pass that has seen the new directory has ended.
+  for (const names of [['1.txt'], ['1.txt', '2.txt']]) {
+    writeFileSync(join(vault, 'Outbox', names.at(-1)), 'More');
+    await shows(later, [...names, 'for-cleo.txt']);
+  }
+  assert.equal((await visit(link.url)).files.size, 0);
+}
+
+async function policy({ trip }) {
+  const { origin, pathname } = new URL(trip.url);
+  const sources = async (host) => {
+    const { headers } = await get(origin, pathname, { host });
+    return /^sandbox .*connect-src ([^;]*);/.exec(headers['content-security-policy'])[1];
+  };
+  // WebKit refuses every request that only 'self' allows.
+  assert.equal(await sources('pods.test:8443'), "'self' https://pods.test:*/link/ http://pods.test:*/link/");
+  assert.equal(await sources('*'), "'self'");
 }
 
 async function passwords({ create }) {
