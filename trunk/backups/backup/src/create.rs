@@ -145,11 +145,10 @@ async fn write_file(
     events: &Events,
 ) -> Result<ExportAnswer, ApiError> {
     let facts = Facts::of(identity).await?;
-    let (unconfirmed, missing) = (unconfirmed::count(&backup.contents.unconfirmed), backup.missing);
+    let unconfirmed = unconfirmed::count(&backup.contents.unconfirmed);
     let written = write::write(identity, backup, path, events).await?;
     Ok(ExportAnswer {
         unconfirmed,
-        left_out: written.left_out + missing,
         set_aside: review::summary(identity, &facts).await?.waiting,
         kit_unwritten: identity.home.kit()?.is_some(),
         ..written

@@ -42,14 +42,14 @@ pub(super) async fn write(
         writer.put(&trailer.cid, &trailer.bytes)?;
         let (root, bytes) = (dag[0].cid.to_string(), writer.bytes);
         writer.finish(identity).await?;
-        let mut left_out = (attachments - intact.len()) as u64;
+        let mut left_out = (attachments - intact.len()) as u64 + backup.missing;
         if left_out > 0 && backup.lacks_only_overwritten().await? {
             left_out = 0;
         }
         let path = path.display().to_string();
         let mut answer =
             ExportAnswer { path, root, blocks, bytes, left_out, ..ExportAnswer::default() };
-        if left_out + backup.missing > 0 {
+        if left_out > 0 {
             answer.holdings = backup.incomplete_folders().await;
         }
         return Ok(answer);

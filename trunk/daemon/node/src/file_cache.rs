@@ -59,7 +59,7 @@ pub use lease::Lease;
 pub use offers::partial_sets;
 pub use placement::{Holders, Placement};
 pub use references::deleted_folders;
-pub use references::{References, references};
+pub use references::{References, is_pack, missing_originals, references};
 pub use repairs::{corrupt_on_peers, offer_repairs};
 pub use room::{Room, list as list_sets};
 pub use salvage::{corrupt_files, salvage_sets};

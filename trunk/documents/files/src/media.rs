@@ -70,10 +70,13 @@ impl Format {
         let is_picture = has(0, b"\xff\xd8\xff")
             || has(0, b"\x89PNG\r\n\x1a\n")
             || has(0, b"RIFF") && has(8, b"WEBP");
+        let is_movie = [b"ftyp", b"moov", b"mdat", b"wide", b"free", b"skip", b"pnot"]
+            .iter()
+            .any(|it| has(4, *it));
         let formats = [
             (is_picture, Self::Picture),
             (has(4, b"ftyp") && HEIF_BRANDS.iter().any(|it| has(8, *it)), Self::Heif),
-            ([b"ftyp", b"moov", b"mdat", b"wide"].iter().any(|it| has(4, *it)), Self::Video("mov")),
+            (is_movie, Self::Video("mov")),
             (has(0, b"GIF87a") || has(0, b"GIF89a"), Self::Still("gif")),
             (has(0, b"BM") && has(6, &[0; 4]), Self::Still("bmp_pipe")),
             (has(0, b"II*\0") || has(0, b"MM\0*"), Self::Still("tiff_pipe")),

@@ -27,9 +27,10 @@ pub const RESULT_BYTES_MAX: usize = 1_000_000;
 /// The programs that an entry can name. Status prints the name, so no other is accepted.
 pub const PROGRAMS: [&str; 3] = ["ffmpeg", "heif-convert", "pdftotext"];
 
-const MEDIA_EXTENSIONS: [&str; 24] = [
-    "jpg", "jpeg", "jpe", "png", "webp", "heic", "heif", "avif", "gif", "bmp", "tif", "tiff",
-    "mp4", "m4v", "mov", "3gp", "mkv", "webm", "avi", "mts", "m2ts", "mpg", "mpeg", "wmv",
+const MEDIA_EXTENSIONS: [&str; 26] = [
+    "jpg", "jpeg", "jpe", "jfif", "png", "webp", "heic", "heif", "hif", "avif", "gif", "bmp",
+    "tif", "tiff", "mp4", "m4v", "mov", "3gp", "mkv", "webm", "avi", "mts", "m2ts", "mpg", "mpeg",
+    "wmv",
 ];
 const TEXT_EXTENSIONS: [&str; 7] = ["pdf", "docx", "xlsx", "pptx", "odt", "ods", "odp"];
 
@@ -215,6 +216,12 @@ impl Pack {
             DocPath::parse(&format!("{FOLDERS}/{folder}/{collection}/{id}"))
                 .expect("hex is a valid id")
         })
+    }
+
+    /// Whether a document of the files app is a pack.
+    #[must_use]
+    pub fn is_path(path: &DocPath) -> bool {
+        matches!(Vec::from_iter(path.segments())[..], [FOLDERS, _, "derived", _])
     }
 
     /// The element of `hashes` that stands for a content hash.

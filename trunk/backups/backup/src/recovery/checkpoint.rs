@@ -10,6 +10,7 @@ use rhizome_doc::{Documents, Record};
 use rhizome_engine::{BLOCKS_AT_ONCE, Checkpoint, DOCUMENTS_MAX, supply};
 use rhizome_log::Overlay;
 use rhizome_node::api_error;
+use rhizome_node::file_cache::is_pack;
 use rhizome_node::identity::Identity;
 use rhizome_replica::{Manifest, ManifestNode};
 use rhizome_request::is_note;
@@ -27,7 +28,7 @@ pub(crate) struct Came {
     /// The documents alone.
     pub(crate) documents: u64,
     pub(crate) bytes: u64,
-    /// The first block of each attachment that they refer to.
+    /// The first block of each attachment that they refer to, except thumbnails and text.
     pub(crate) attachments: BTreeSet<Cid>,
 }
 
@@ -37,6 +38,9 @@ impl Came {
         let fields = Record::from_bytes(record).ok().and_then(|one| one.value);
         let Some((path, fields)) = DocPath::from_key(key).zip(fields) else { return };
         self.documents += u64::from(!is_note(app, &path));
+        if is_pack(app, &path) {
+            return;
+        }
         let mut found = Vec::new();
         fields.values().for_each(|value| BlobRef::gather(value, &mut found));
         self.attachments.extend(found.into_iter().map(|blob| blob.link));

@@ -32,6 +32,7 @@ use rhizome_node::api_error;
 use rhizome_node::device_kind;
 use rhizome_node::documents::quarantine::review;
 use rhizome_node::documents::totals::{Totals, newest_ms};
+use rhizome_node::file_cache::missing_originals;
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::control::{ignore_superseded, take_copied_records};
 use rhizome_node::identity::device::checked_name;
@@ -358,7 +359,7 @@ async fn restored(
         device: Some(describe(identity, identity.handle.device()).await),
         documents: totals.documents,
         unconfirmed: unconfirmed::count(&found.unconfirmed),
-        attachments_missing: block_in_place(|| totals.missing(identity.handle.index()))?,
+        attachments_missing: block_in_place(|| missing_originals(identity, &totals))?.len() as u64,
         set_aside: review::summary(identity, &facts).await?.waiting,
         waiting_for,
         newest_ms: block_in_place(|| newest_ms(identity.handle.index()))?,

@@ -12,10 +12,9 @@ use rhizome_enroll::add_host::parse;
 use rhizome_identity::{ControlLog, ControlRecord, RecoveryKit};
 use rhizome_net::{ConnectError, FrameReceiver, FrameSender, Link};
 use rhizome_node::documents::totals::Totals;
-use rhizome_node::file_cache::{list_overwritten, list_sets, read_blocks};
+use rhizome_node::file_cache::{list_overwritten, list_sets, missing_originals, read_blocks};
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::facts::Facts;
-use rhizome_node::identity::pins::kept_of;
 use rhizome_node::peers::conversation::{RecoverMessage, hear_unless_silent, say};
 use rhizome_node::peers::dialer::Dial;
 use rhizome_node::peers::hosts;
@@ -252,11 +251,7 @@ impl Source {
     }
 
     fn count_absent(&self, replica: &Identity, totals: &Totals) -> Result<u64, ApiError> {
-        let index = replica.handle.index();
-        let roots =
-            || totals.each_attachment().map(|it| it.0).filter(|it| self.left_at_pin.contains(it));
-        let left = roots().count() - kept_of(index, roots())?.len();
-        Ok(totals.missing(index)?.saturating_sub(left as u64))
+        Ok(missing_originals(replica, totals)?.difference(&self.left_at_pin).count() as u64)
     }
 
     /// Lists the file sets that stay at the pin, if this pod can read them from there.

@@ -16,6 +16,7 @@ use rhizome_identity::DeviceId;
 use rhizome_node::api_error::with_causes;
 use rhizome_node::documents::quarantine::review;
 use rhizome_node::documents::totals::Totals;
+use rhizome_node::file_cache::missing_originals;
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::{Identity, Node};
 use rhizome_replica::{Replica, ReplicaKeys};
@@ -182,7 +183,7 @@ impl Restorer<'_> {
         mark_absent(report, missing, "document");
         let lacking = match &file {
             Some(file) => Box::pin(file.source().count_missing(&space)).await,
-            None => block_in_place(|| totals.missing(space.handle.index())),
+            None => block_in_place(|| missing_originals(&space, &totals)).map(|it| it.len() as u64),
         };
         mark_absent(report, lacking?, "attachment");
         let flag = format!("--space {}", word(&report.name));

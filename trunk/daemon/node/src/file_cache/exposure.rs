@@ -343,14 +343,17 @@ pub async fn list_overwritten(
     Ok(roots.len() as u64)
 }
 
-/// Counts the missing attachments, except those that were only ever in a directory. It blocks.
+/// Counts the missing attachments, except thumbnails, text, and those that were only ever in a
+/// directory. It blocks.
 ///
 /// # Errors
 ///
 /// Fails if the index is unreadable.
 pub fn count_missing(identity: &Identity, facts: &Facts) -> Result<u64, ApiError> {
     scans(identity).get(MISSING, || {
-        Ok(Derived { value: missing(identity, facts)?.0.len() as u64, is_perishable: false })
+        let roots = missing(identity, facts)?.0;
+        let value = (roots.len() - super::references::in_packs(identity, &roots)?.len()) as u64;
+        Ok(Derived { value, is_perishable: false })
     })
 }
 

@@ -1,10 +1,14 @@
 //! Finds the versions of synced files that refer to given attachments.
 
 use crate::Identity;
+use crate::documents::totals::Totals;
+use crate::identity::pins::kept_of;
 use rhizome_api::ApiError;
 use rhizome_block::Cid;
-use rhizome_files::Folder;
+use rhizome_files::pack::Pack;
+use rhizome_files::{APP, Folder};
 use rhizome_handlers::files::{Versions, all_folders, folders};
+use rhizome_schema::DocPath;
 use std::collections::BTreeSet;
 
 /// The matching versions of one folder.
@@ -72,11 +76,28 @@ pub(super) fn in_packs(
 ) -> Result<BTreeSet<Cid>, ApiError> {
     let mut found = BTreeSet::new();
     for folder in if roots.is_empty() { Vec::new() } else { all_folders(identity)? } {
-        Versions::new(identity, folder.id()).each_pack(&mut |pack| {
-            found.extend(pack.parts.iter().map(|it| it.link).filter(|it| roots.contains(it)));
+        Versions::new(identity, folder.id()).each_part(&mut |part| {
+            found.extend(Some(part.link).filter(|it| roots.contains(it)));
         })?;
     }
     Ok(found)
+}
+
+/// Whether the attachments of a document are thumbnails or text, which a pod can derive again.
+#[must_use]
+pub fn is_pack(app: &str, path: &DocPath) -> bool {
+    app == APP && Pack::is_path(path)
+}
+
+/// The attachments that no device stores, except thumbnails and text. It blocks.
+///
+/// # Errors
+///
+/// Fails if the index is unreadable.
+pub fn missing_originals(identity: &Identity, totals: &Totals) -> Result<BTreeSet<Cid>, ApiError> {
+    let roots = BTreeSet::from_iter(totals.each_attachment().map(|(root, _)| root));
+    let missing = &roots - &kept_of(identity.handle.index(), roots.iter().copied())?;
+    Ok(&missing - &in_packs(identity, &missing)?)
 }
 
 /// The deleted folders of an identity or space, each as `REPLICA/FOLDER`. It blocks.

@@ -3,6 +3,8 @@
 use rhizome_api::holding::SPACE;
 use rhizome_api::pod::{Backlog, BacklogAnswer};
 use rhizome_api::{ApiError, DeviceKind, Empty};
+use rhizome_node::documents::totals::Totals;
+use rhizome_node::file_cache::missing_originals;
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::peers::connections::PeerState;
 use rhizome_node::{Caller, Identity};
@@ -35,7 +37,12 @@ async fn of_replica(name: String, replica: &Identity) -> Result<Vec<Backlog>, Ap
     facts.overlook_stalled(replica);
     let index = replica.handle.index();
     block_in_place(|| facts.count_attachments(index))?;
-    let missing = block_in_place(|| replica.attachment_counts())?.missing;
+    let mut missing = block_in_place(|| replica.attachment_counts())?.missing;
+    // Thumbnails and text that no peer offers may be lost, and are then derived again.
+    if missing > 0 && replica.handle.look(|it, _| it.blocks_awaited()).await? == 0 {
+        let totals = block_in_place(|| Totals::of(replica, &facts))?;
+        missing = block_in_place(|| missing_originals(replica, &totals))?.len() as u64;
+    }
     let status = &facts.status;
     let unconfirmed = if facts.lacks_quorum() { 0 } else { facts.unplaced() };
     let incoming = missing + unconfirmed + status.checkpoint_blocks_awaited;

@@ -20,12 +20,28 @@ impl Versions<'_> {
     ///
     /// Fails if the index is unreadable.
     pub fn each_pack(self, visit: &mut dyn FnMut(Pack)) -> Result<(), ApiError> {
+        self.each_pack_document(&mut |id, fields| {
+            Pack::from_fields(id, fields).into_iter().for_each(&mut *visit);
+        })
+    }
+
+    /// Visits the parts of all packs, without decoding their entries.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index is unreadable.
+    pub fn each_part(self, visit: &mut dyn FnMut(BlobRef)) -> Result<(), ApiError> {
+        self.each_pack_document(&mut |_, fields| {
+            (0..).map_while(|number| Pack::part(fields, number)).for_each(&mut *visit);
+        })
+    }
+
+    fn each_pack_document(self, visit: &mut dyn FnMut(&str, &Fields)) -> Result<(), ApiError> {
         self.replica().blocking(|| {
             let index = self.replica().snapshot(Rows::Documents);
             let collection = Pack::collection(self.folder());
             Walk::new(&*index, APP, Some(&collection), None).each(|path, record| {
-                let pack = record.value.and_then(|it| Pack::from_fields(path.id(), &it).ok());
-                pack.into_iter().for_each(&mut *visit);
+                record.value.iter().for_each(|fields| visit(path.id(), fields));
                 true
             })
         })

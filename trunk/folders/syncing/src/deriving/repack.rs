@@ -69,8 +69,11 @@ type Months = BTreeMap<(PackKind, String), Vec<Summary>>;
 fn survey(versions: Versions<'_>, exposure: &Exposure<'_>) -> Result<(Chosen, Months), ApiError> {
     let (mut chosen, mut months) = (Chosen::new(), Months::new());
     versions.each_pack(&mut |pack| {
-        let is_lost =
-            Vec::from_iter(pack.parts.iter().map(|it| exposure.storage(it) == Storage::Lost));
+        // A restore lists what its backup omits as being in a directory, where no part ever is.
+        let is_lost = Vec::from_iter(pack.parts.iter().map(|part| {
+            use Storage::{Lost, OtherDirectory, OwnDirectory};
+            matches!(exposure.storage(part), Lost | OwnDirectory | OtherDirectory)
+        }));
         for (at, entry) in pack.entries.iter().enumerate() {
             if !entry.slices().any(|slice| is_lost[slice.0 as usize]) {
                 let this = (entry.state, pack.id, at);
