@@ -225,6 +225,15 @@ test('results that are lost with their device raise no alarm, and are derived ag
   await laptop.stop('SIGKILL');
   await desktop.run('device', 'lost', 'second', '--confirm=second');
   await eventually(async () => (await desktop.ask('status')).state.is, 'up-to-date');
+  assert.equal((await desktop.ask('status')).storage.attachments_missing, 0);
+  await desktop.run('sync');
+  const disk = await folderWith('disk', { words: (await desktop.run('recovery', 'kit')).words });
+  const [backup, restored] = [join(disk, 'backup.car'), await Pod.empty(t)];
+  assert.equal((await desktop.run('backup', 'create', backup)).left_out, 0);
+  assert.equal((await desktop.run('backup', 'verify', backup)).attachments_missing, 0);
+  const restore = ['backup', 'restore', backup, '--offline', '--words-file', join(disk, 'words'), '--yes'];
+  assert.equal((await restored.run(...restore)).attachments_missing, 0);
+  await restored.stop();
   await desktop.stop();
   desktop.command = ['env', 'RHIZOME_DERIVE=true', PROGRAM];
   await desktop.start();
@@ -287,4 +296,15 @@ test('deriving leaves the end of a quota to the files', { skip }, async (t) => {
   await settled(pod);
   assert.deepEqual(await packsOf(pod, place), []);
   await eventually(async () => (await pod.ask('status')).state.is, 'up-to-date');
+});
+
+test('the spaces that a user owns count towards the quota', { skip: skipLong }, async (t) => {
+  const [host, pod] = [await startHost(t), await Pod.withIdentity(t)];
+  await pod.addHost((await host.run('admin', 'invite', 'create', '--for', 'Ana', '--quota', '8MiB')).url);
+  await pod.run('space', 'create', 'Trip');
+  await pod.run('folder', 'add', await folderWith('Films', { 'a.bin': randomBytes(3_800_000) }), '--space', 'Trip');
+  const { dir } = await addFolder(pod, { 'b.bin': randomBytes(3_800_000) });
+  writeFileSync(join(dir, 'photo.png'), picture('png'));
+  const pauses = async () => (await pod.ask('folder.status')).folders.map((it) => it.derived?.paused);
+  await until('deriving pauses', async () => (await pauses()).includes('the cloud peer is nearly full'));
 });

@@ -57,6 +57,11 @@ pub(crate) fn status(node: &Node, known: &Known) -> Option<DerivedFiles> {
     lock(&reports).get(&known.folder.id()).cloned()
 }
 
+/// The open identities and spaces that have a task.
+fn replicas(node: &Node) -> Vec<Arc<Identity>> {
+    lock(&node.state::<Deriving>().tasks).values().filter_map(|it| it.0.upgrade()).collect()
+}
+
 /// Starts the task of a replica, unless it runs.
 fn start(node: &Node, replica: &Arc<Identity>) {
     let Some(program) = node.settings().decoder.clone().filter(|_| !replica.hosted) else { return };

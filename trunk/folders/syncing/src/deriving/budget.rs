@@ -1,13 +1,15 @@
 //! Decides when a pod derives: after the user's own files, and only with space to spare.
 
+use super::replicas;
 use rhizome_api::{ApiError, DeviceKind};
 use rhizome_home::blocking::block_in_place;
 use rhizome_identity::DeviceId;
-use rhizome_node::Identity;
 use rhizome_node::documents::totals::Totals;
 use rhizome_node::file_cache::Room;
 use rhizome_node::identity::facts::{Facts, Member};
 use rhizome_node::timing::Timing;
+use rhizome_node::{Identity, Node};
+use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -19,29 +21,35 @@ const DISK_BYTES_MIN: u64 = 512 << 20;
 
 /// Adding up the attachments reads all references, so the sum is reused this many times as long.
 const MEASURE_PAUSE_FACTOR: u32 = 100;
+const MEASURE_PAUSE_MAX: Duration = Duration::from_secs(60);
 
 /// Pods take turns at this interval, so that only one derives a phone's upload.
 const TURN: Duration = Duration::from_secs(20);
 const TURNS_MAX: usize = 6;
 
-/// Remembers the size of a replica's attachments, and until when that holds.
+/// Remembers how much of a quota the attachments take, and until when that holds.
 #[derive(Default)]
-pub(super) struct Budget(Option<(u64, Instant)>);
+pub(super) struct Budget(BTreeMap<u64, (u64, Instant)>);
 
 impl Budget {
-    /// Why no results may be stored now. It blocks.
-    pub fn obstacle(
+    /// Why no results may be added now to the `unstored` bytes of a batch.
+    pub async fn obstacle(
         &mut self,
+        node: &Node,
         replica: &Identity,
         facts: &Facts,
+        unstored: u64,
     ) -> Result<Option<&'static str>, ApiError> {
-        if !Room::of(replica).holds(DISK_BYTES_MIN) {
+        if !block_in_place(|| Room::of(replica).holds(DISK_BYTES_MIN)) {
             return Ok(Some("the disk is nearly full"));
         }
-        for host in facts.others().filter(|it| !it.trusted) {
-            let quota = facts.meta.quotas.get(&host.id.to_string()).map(|told| told.bytes);
-            let is_tight = match quota {
-                Some(bytes) => self.used(replica, facts)? > bytes - bytes / QUOTA_SPARE_SHARE,
+        let hosts = Vec::from_iter(facts.others().filter(|it| !it.trusted));
+        for host in hosts {
+            let is_tight = match facts.meta.quotas.get(&host.id.to_string()).map(|it| it.bytes) {
+                Some(quota) => {
+                    let used = self.used(node, replica, facts, quota).await?;
+                    used.saturating_add(unstored) > quota - quota / QUOTA_SPARE_SHARE
+                }
                 None => false,
             };
             if is_tight || facts.is_full(host) {
@@ -51,16 +59,49 @@ impl Budget {
         Ok(None)
     }
 
-    fn used(&mut self, replica: &Identity, facts: &Facts) -> Result<u64, ApiError> {
+    /// Counts a stored batch until the next measurement.
+    pub fn note_stored(&mut self, bytes: u64) {
+        self.0.values_mut().for_each(|(used, _)| *used = used.saturating_add(bytes));
+    }
+
+    /// An identity shares its quota with the spaces that it owns. A host reports only the limit, so
+    /// the user's replicas with an equal limit count together.
+    async fn used(
+        &mut self,
+        node: &Node,
+        replica: &Identity,
+        facts: &Facts,
+        quota: u64,
+    ) -> Result<u64, ApiError> {
         let started = Instant::now();
-        if let Some((bytes, _)) = self.0.filter(|(_, until)| started < *until) {
-            return Ok(bytes);
+        if let Some((bytes, _)) = self.0.get(&quota).filter(|(_, until)| started < *until) {
+            return Ok(*bytes);
         }
-        let totals = Totals::of(replica, facts)?;
-        let bytes = totals.each_attachment().map(|(_, bytes)| bytes).fold(0, u64::saturating_add);
-        self.0 = Some((bytes, started + started.elapsed() * MEASURE_PAUSE_FACTOR));
+        let mut bytes = attachment_bytes(replica, facts)?;
+        let mut others = if is_own(replica).await? { replicas(node) } else { Vec::new() };
+        others.retain(|it| it.id() != replica.id() && !it.is_closed());
+        for other in &others {
+            let facts = Facts::of(other).await?;
+            let has_limit = facts.meta.quotas.values().any(|it| it.bytes == quota);
+            if has_limit && is_own(other).await? {
+                bytes = bytes.saturating_add(attachment_bytes(other, &facts)?);
+            }
+        }
+        let pause = MEASURE_PAUSE_MAX.min(started.elapsed() * MEASURE_PAUSE_FACTOR);
+        self.0.insert(quota, (bytes, started + pause));
         Ok(bytes)
     }
+}
+
+fn attachment_bytes(replica: &Identity, facts: &Facts) -> Result<u64, ApiError> {
+    let totals = block_in_place(|| Totals::of(replica, facts))?;
+    Ok(totals.each_attachment().map(|(_, bytes)| bytes).fold(0, u64::saturating_add))
+}
+
+/// Whether this is an identity, or a space that the user owns.
+async fn is_own(replica: &Identity) -> Result<bool, ApiError> {
+    let is_owner = replica.handle.look(|it, _| it.control().state().is_custodian(&it.device()));
+    Ok(!replica.is_space() || is_owner.await?)
 }
 
 /// Whether the pod is saving files or sending them to a peer.

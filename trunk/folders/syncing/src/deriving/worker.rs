@@ -177,6 +177,7 @@ impl Worker {
         outputs.retain(|it| matches!(versions.get(it.entry.version), Ok(Stored::Version(_))));
         let drafts = Builder::drafts(outputs).into_iter().map(|draft| (draft, Vec::new()));
         backlog.note_written(packs::write(&self.replica, folder, drafts.collect()).await?);
+        self.budget.note_stored(bytes as u64);
         Ok(())
     }
 
@@ -201,7 +202,8 @@ impl Worker {
         let original = Original::new(&self.node, &self.replica, folder, &version, may_download);
         let Some(format) = Format::sniff(kind, &original.head().await?) else { return Ok(None) };
         backlog.note_media();
-        self.paused = block_in_place(|| self.budget.obstacle(&self.replica, facts))?;
+        let bytes = unstored.iter().flat_map(|it| &it.results).map(|it| it.len() as u64).sum();
+        self.paused = self.budget.obstacle(&self.node, &self.replica, facts, bytes).await?;
         if self.paused.is_some() {
             backlog.put_back(job);
             return Ok(None);
