@@ -64,7 +64,8 @@ async fn photos_and_drive_files_are_imported_completed_and_undone() {
     let taken = UNIX_EPOCH + Duration::from_secs(1_200_000_000);
     assert_eq!(photos.join("2008/01/a.jpg").metadata().unwrap().modified().unwrap(), taken);
     assert!(run(&pod, "data query photo-albums").to_string().contains("2008/01/a.jpg"));
-    assert!(run(&pod, "data query photo-details").to_string().contains("Tea"));
+    let details = run(&pod, "data query photo-details").to_string();
+    assert!(details.contains("Tea") && details.contains("2008-01-10T21:20:00Z"), "{details}");
     let exported = run(&pod, &format!("export {}", dir.join("out").display()));
     assert!(exported["excluded"].is_null(), "{exported}");
     assert!(std::fs::read_to_string(dir.join("out/documents.jsonl")).unwrap().contains("Trip"));

@@ -8,6 +8,12 @@ use std::io::Cursor;
 /// No time zone is further from UTC.
 const OFFSET_S_MAX: i64 = 14 * 60 * 60;
 
+/// The start of an MP4 or QuickTime movie header of version 0. Its creation time follows.
+const MOVIE_HEADER: &[u8; 12] = b"\0\0\0\x6cmvhd\0\0\0\0";
+
+/// The seconds from 1904, when movie times start, to 1970.
+const MOVIE_EPOCH_S: i64 = 2_082_844_800;
+
 /// When a photo was taken.
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
 pub struct Date {
@@ -34,7 +40,29 @@ pub enum Origin {
     Sidecar,
 }
 
+/// The Unix time in the movie header that `piece` of a video contains, unless the clock was unset.
+#[must_use]
+pub fn movie_time_s(piece: &[u8]) -> Option<i64> {
+    let found = piece.windows(MOVIE_HEADER.len() + 4).find_map(|it| it.strip_prefix(MOVIE_HEADER));
+    let seconds = u32::from_be_bytes(found?.try_into().ok()?);
+    Some(i64::from(seconds) - MOVIE_EPOCH_S).filter(|seconds| *seconds > 0)
+}
+
+/// An instant as `2019-03-04T10:15:00Z`.
+#[must_use]
+pub fn instant_text(unix_ms: i64) -> Option<String> {
+    Timestamp::from_second(unix_ms.div_euclid(1_000)).ok().map(|it| it.to_string())
+}
+
 impl Date {
+    /// Marks a sidecar's date as a correction if the video has another time.
+    #[must_use]
+    pub fn against_movie(self, movie_s: Option<i64>) -> Self {
+        let differs = movie_s.is_some_and(|it| (it - self.unix_ms / 1_000).abs() > OFFSET_S_MAX);
+        let is_correction = self.is_correction || differs && self.origin == Origin::Sidecar;
+        Self { is_correction, ..self }
+    }
+
     /// The date in a file's EXIF data, or else in its name.
     #[must_use]
     pub fn of_file(file: &[u8], name: &str) -> Option<Self> {
@@ -45,7 +73,6 @@ impl Date {
     #[must_use]
     pub fn text(&self) -> String {
         let zone = match self.offset_minutes {
-            None if self.is_correction => "Z".to_owned(),
             None => String::new(),
             Some(minutes) => {
                 let sign = if minutes < 0 { '-' } else { '+' };
@@ -85,12 +112,16 @@ impl Date {
     }
 
     fn of_exif(head: &[u8]) -> Option<Self> {
-        let data = exif::Reader::new().read_from_container(&mut Cursor::new(head)).ok()?;
+        // Editors often leave a broken pointer, such as that to a thumbnail which they removed.
+        let mut reader = exif::Reader::new();
+        let read = reader.continue_on_error(true).read_from_container(&mut Cursor::new(head));
+        let data = read.or_else(|error| error.distill_partial_result(drop)).ok()?;
         let text = |tag| match &data.get_field(tag, exif::In::PRIMARY)?.value {
             exif::Value::Ascii(lines) => lines.first().cloned(),
             _ => None,
         };
-        let mut at = exif::DateTime::from_ascii(&text(exif::Tag::DateTimeOriginal)?).ok()?;
+        let time = text(exif::Tag::DateTimeOriginal).or_else(|| text(exif::Tag::DateTimeDigitized));
+        let mut at = exif::DateTime::from_ascii(&time?).ok()?;
         let has_offset = text(exif::Tag::OffsetTimeOriginal).map(|it| at.parse_offset(&it).is_ok());
         let offset = at.offset.filter(|_| has_offset == Some(true));
         let [month, day, hour, minute, second] =
@@ -162,10 +193,19 @@ mod tests {
         assert_eq!(Date::of_file(&head, "a").unwrap().text(), "2020-01-01T00:30:00-03:30");
         assert_eq!(Date::of_file(b"", "20190304101500").unwrap().text(), "2019-03-04T10:15:00");
         let correction = |taken_s, head| {
-            Date::of(Some(taken_s), head, "a").filter(|it| it.is_correction).map(|it| it.text())
+            let date = Date::of(Some(taken_s), head, "a").filter(|it| it.is_correction);
+            date.and_then(|it| instant_text(it.unix_ms))
         };
         assert_eq!(correction(86_400, &head[..]).as_deref(), Some("1970-01-02T00:00:00Z"));
         assert_eq!([correction(1577851200, &head[..]), correction(86_400, b"")], [None, None]);
+    }
+
+    #[test]
+    fn a_broken_pointer_to_the_thumbnail_does_not_hide_the_date() {
+        let mut head = jpeg("2020:01:01 00:30:00", "+01:00");
+        head[34..38].copy_from_slice(&[0, 0, 0xff, 0]);
+        assert!(exif::Reader::new().read_from_container(&mut Cursor::new(&head)).is_err());
+        assert_eq!(date(None, &head, "a"), "Exif 2020-01-01T00:30:00 1577835000");
     }
 
     #[test]

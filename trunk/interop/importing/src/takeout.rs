@@ -20,6 +20,7 @@ use rhizome_api::{ApiError, Problem};
 use rhizome_files::{FileId, Folder, RelPath};
 use rhizome_handlers::files::{Versions, folder_named, save_folder, stored_folder};
 use rhizome_home::clock;
+use rhizome_import::capture_date::instant_text;
 use rhizome_import::{Product, Progress, Source};
 use rhizome_takeout::documents::Placed;
 use rhizome_takeout::{Contents, Scan, ScanError, Step};
@@ -100,7 +101,7 @@ impl Files {
 }
 
 impl Target {
-    fn plan(job: &Job, scan: Scan) -> Result<Self, ApiError> {
+    fn plan(job: &Job, mut scan: Scan) -> Result<Self, ApiError> {
         let folder = folder_named(&*job.identity, job.takeout.folder(scan.product))?;
         if folder.notes {
             let flag = if scan.product == Product::Photos { "photos" } else { "drive" };
@@ -112,7 +113,13 @@ impl Target {
         Versions::new(&*job.identity, folder.id())
             .each(&mut |version| version.iter().for_each(|version| contents.add(version)))?;
         let steps = contents.place(&scan).into_iter().map(|step| (step, FileId(clock::random())));
-        let steps = steps.collect();
+        let steps = Vec::from_iter(steps);
+        for (item, (step, _)) in scan.items.iter_mut().zip(&steps) {
+            // The timeline has the date of the undated copy, because contents are read only once.
+            if matches!(step, Step::Move(..)) {
+                item.details.taken = item.mtime_ms.and_then(instant_text);
+            }
+        }
         let mut target = Self { folder, scan, steps, documents: albums::Changes::default() };
         target.documents = albums::Changes::plan(job, &target)?;
         Ok(target)

@@ -1,5 +1,6 @@
 //! Albums and photo details as documents of the pod's own app. See `docs/format/photos.md`.
 
+use crate::photos::{DELETED, LOCKED};
 use crate::{Album, Details, Item};
 use rhizome_files::{FileId, FolderId, RelPath, derive_id};
 use rhizome_schema::{Fields, Value};
@@ -34,11 +35,13 @@ pub struct Placed<'a> {
 pub fn details(folder: FolderId, photo: Placed<'_>) -> Option<(String, Fields)> {
     let Details { caption, is_favorite, is_archived, location, people, taken } =
         &photo.item.details;
+    // A copy that the user keeps elsewhere in the folder stays in the timeline.
+    let is_hidden = matches!(photo.path.as_str().split('/').next(), Some(LOCKED | DELETED));
     let names = || Value::Array(people.iter().map(|name| name.as_str().into()).collect());
     let optional = [
         ("caption", (!caption.is_empty()).then(|| Value::Text(caption.clone()))),
         ("favorite", is_favorite.then_some(Value::Bool(true))),
-        ("archived", is_archived.then_some(Value::Bool(true))),
+        ("archived", (*is_archived || is_hidden).then_some(Value::Bool(true))),
         ("location", location.map(|(latitude, longitude)| Value::GeoPoint { latitude, longitude })),
         ("people", (!people.is_empty()).then(names)),
         ("taken", taken.clone().map(Value::Text)),

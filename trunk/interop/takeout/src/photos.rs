@@ -4,12 +4,16 @@ use crate::metadata::Metadata;
 use crate::scan::{Album, Item, Reader, Report, Scan, ScanError, describe};
 use crate::sidecar::{CLIPPED_LENGTH, Key, split_extension};
 use rhizome_files::{Digest, nfc};
-use rhizome_import::capture_date::Date;
+use rhizome_import::capture_date::{Date, instant_text};
 use rhizome_import::{Entry, disk_name, names_photos};
 use std::collections::BTreeMap;
 
 /// The directory of photos without a capture date.
 pub(crate) const UNDATED: &str = "Undated";
+
+/// The directories of photos from the Locked Folder and from the trash. Both are archived.
+pub(crate) const LOCKED: &str = "Locked";
+pub(crate) const DELETED: &str = "Deleted";
 
 /// Bounds the memory for one JSON file, and the size of the document made from it.
 const JSON_BYTES_MAX: u64 = 256 << 10;
@@ -70,7 +74,7 @@ pub(crate) fn read(
             Some(item) if item.bytes == 0 => {
                 report.failed.push((item.source, "the photo is empty".to_owned()));
             }
-            Some(item) => report.duplicates += library.add_photo(item, &reader.head, &sidecars),
+            Some(item) => report.duplicates += library.add_photo(item, reader, &sidecars),
             None => {}
         }
     }
@@ -113,10 +117,11 @@ impl<'a> Library<'a> {
     }
 
     /// Returns 1 if it is a copy of an earlier photo, or else 0.
-    fn add_photo(&mut self, item: Item, head: &[u8], sidecars: &[usize]) -> u64 {
+    fn add_photo(&mut self, item: Item, reader: &Reader<'_>, sidecars: &[usize]) -> u64 {
         let own = sidecars.first().map(|at| self.json[*at].metadata.clone()).unwrap_or_default();
         let (_, directory, name) = split(&item.source);
-        let date = Date::of(own.taken_s, head, name);
+        let date = Date::of(own.taken_s, &reader.head, name);
+        let date = date.map(|date| date.against_movie(reader.movie_s));
         let at = *self.by_hash.entry(item.sha256).or_insert(self.photos.len());
         let is_copy = at < self.photos.len();
         if !is_copy {
@@ -200,10 +205,15 @@ fn is_automatic(directory: &str) -> bool {
 impl Photo {
     fn finish(self, report: &mut Report) -> Item {
         let Self { mut item, date, is_trashed } = self;
-        item.details.taken = date.filter(|date| date.is_correction).map(|date| date.text());
+        item.details.taken =
+            date.filter(|it| it.is_correction).and_then(|it| instant_text(it.unix_ms));
         let (directory, warning) = match date {
-            _ if item.is_private => ("Locked".to_owned(), "locked photo is stored in Locked"),
-            _ if is_trashed => ("Deleted".to_owned(), "photo from the trash is stored in Deleted"),
+            _ if item.is_private => {
+                (LOCKED.to_owned(), "locked photo is stored in Locked, and archived")
+            }
+            _ if is_trashed => {
+                (DELETED.to_owned(), "photo from the trash is stored in Deleted, and archived")
+            }
             Some(Date { local, .. }) => (format!("{:04}/{:02}", local.year(), local.month()), ""),
             None => (UNDATED.to_owned(), "photo without a capture date is stored in Undated"),
         };

@@ -2,6 +2,7 @@
 
 use crate::metadata::Details;
 use rhizome_files::Digest;
+use rhizome_import::capture_date::movie_time_s;
 use rhizome_import::{Entry, FileFolders, Listed, Product, Progress, Source, SourceError};
 use sha2::{Digest as _, Sha256};
 use std::collections::BTreeSet;
@@ -96,6 +97,8 @@ pub(crate) struct Reader<'a> {
     at: Progress,
     /// The beginning of the last file.
     pub(crate) head: Vec<u8>,
+    /// Its own creation time, if it is an MP4 or QuickTime video.
+    pub(crate) movie_s: Option<i64>,
 }
 
 /// Scans the Photos and Drive folders of `source`. The result omits a product without files.
@@ -112,7 +115,8 @@ pub fn scan(
     let paths = listing.iter().filter(|it| matches!(it, Listed::Entry(_))).map(Listed::path);
     let folders = FileFolders::among(source, paths);
     let at = Progress { items: 0, bytes_done: 0, bytes: 0 };
-    let (mut reader, mut scans) = (Reader { source, progress, at, head: Vec::new() }, Vec::new());
+    let (mut reader, mut scans) =
+        (Reader { source, progress, at, head: Vec::new(), movie_s: None }, Vec::new());
     for product in [Product::Photos, Product::Drive] {
         let (mut report, mut files) = (Report::default(), Vec::new());
         for listed in &listing {
@@ -185,10 +189,15 @@ impl Reader<'_> {
     ) -> Result<Option<Item>, ScanError> {
         let (mut hash, head) = (Sha256::new(), &mut self.head);
         head.clear();
+        let mut movie_s = None;
         let read = self.source.stream(&entry.path, FILE_BYTES_MAX, &mut |piece| {
             hash.update(piece);
             head.extend_from_slice(&piece[..piece.len().min(HEAD_BYTES - head.len())]);
+            if movie_s.is_none() && head.get(4..8) == Some(b"ftyp") {
+                movie_s = movie_time_s(piece);
+            }
         });
+        self.movie_s = movie_s;
         self.advance(entry)?;
         let read = read.map_err(|error| report.failed.push((entry.path.clone(), describe(&error))));
         Ok(read.ok().map(|bytes| Item {

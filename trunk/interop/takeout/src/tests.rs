@@ -155,6 +155,25 @@ fn a_photo_that_is_not_stored_is_a_failure() {
     "#]]
     .assert_eq(&outline(&scan, &[]));
     assert!(scan.items[3].is_private);
+    let archived = scan.items.iter().map(|item| {
+        let path = RelPath::parse(&item.path).unwrap();
+        let photo = Placed { item, file: FileId([2; 16]), path: &path };
+        documents::details(FOLDER, photo).is_some_and(|(_, it)| it.contains_key("archived"))
+    });
+    assert_eq!(Vec::from_iter(archived), [true, false, false, true]);
+}
+
+#[test]
+fn a_sidecar_corrects_a_video_that_has_another_time() {
+    let taken = |movie_s: u32| {
+        let video = [b"\0\0\0\x08ftyp\0\0\0\x6cmvhd\0\0\0\0", &movie_s.to_be_bytes()[..]].concat();
+        let source = MemorySource::new()
+            .with("Takeout/Google Photos/Trip/a.mp4", video)
+            .with("Takeout/Google Photos/Trip/a.mp4.json", sidecar("a.mp4", ""));
+        scan(vec![Box::new(source)]).items.remove(0).details.taken
+    };
+    assert_eq!(taken(3_700_000_000).as_deref(), Some("2008-01-10T21:20:00Z"));
+    assert_eq!([taken(2_082_844_800 + 1_200_003_600), taken(0)], [None, None]);
 }
 
 #[test]

@@ -63,9 +63,13 @@ impl Changes {
         job: &Job,
         imported: &BTreeSet<(String, String)>,
         path: DocPath,
-        fields: Fields,
+        mut fields: Fields,
     ) -> Result<(), ApiError> {
         let before = fields_of(&job.identity, &path)?;
+        // Only the import that moves a photo knows that it needs its date here.
+        if let Some(taken) = before.as_ref().and_then(|it| it.get("taken")) {
+            fields.entry("taken".to_owned()).or_insert_with(|| taken.clone());
+        }
         let is_edited = |it: &Fields| !imported.contains(&(path.to_string(), fingerprint(it)));
         if before.as_deref() == Some(&fields) {
             self.unchanged += 1;
