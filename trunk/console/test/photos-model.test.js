@@ -10,6 +10,7 @@ const photos = await load(
     (it) => `app/photos/${it}.ts`,
   ),
   'app/files/derived.ts',
+  'app/model/error.js',
 );
 
 test('a date comes from a whole date in the name, or else from the modification time', () => {
@@ -205,4 +206,32 @@ test('albums, details and photos without results on a pod', async (t) => {
       assert.deepEqual(await update(), [4, false]);
     },
   );
+
+  await t.test('a photo whose pack is removed is found again', async (t) => {
+    t.mock.method(console, 'warn', () => {});
+    const { sha256, version } = (await put('d.jpg')).entry;
+    const pack = { app: 'org.rhizome.files', path: `folders/${folder.id}/derived/p` };
+    const entries = JSON.stringify([{ sha256, version, state: 'ok' }]);
+    await pod.ask('data.set', { ...pack, fields: { v: 1, entries } });
+    const underived = new photos.Underived();
+    const isWaiting = async (packs) => {
+      await underived.update(folder, packs, new AbortController().signal, () => {});
+      return [...underived.files].some((it) => it.sha256 === sha256);
+    };
+    assert.equal(await isWaiting(['p']), false);
+    assert.equal(await isWaiting([]), true);
+  });
+
+  await t.test('a RAW file is a photo', async () => {
+    assert.equal((await put('IMG_0001.DNG')).entry.path, 'IMG_0001.DNG');
+  });
+
+  await t.test('an upload is a duplicate only of contents that can be read', async () => {
+    await put('e.jpg', 'kept');
+    assert.equal((await photos.findStored([folder], new Blob(['kept']))).entry.path, 'e.jpg');
+    assert.equal(await photos.findStored([folder], new Blob(['kelp'])), undefined);
+    const lost = new photos.PodError({ code: 'unavailable', message: 'no device has it' });
+    const call = (method, request) => (method === 'files.read' ? Promise.reject(lost) : pod.ask(method, request));
+    assert.equal(await photos.findStored([{ ...folder, backend: { call } }], new Blob(['kept'])), undefined);
+  });
 });

@@ -335,6 +335,9 @@ async function shareAlbum({ t, ana, browser, host, dir, card }) {
   );
   await shows(ben, all.toSpliced(2, 1));
   await ben.audit('album');
+  const deletion = await ana.openDialog('Delete album', /^Delete the shared album/);
+  await deletion.sees('the only copy of 1 file');
+  await deletion.click('Cancel');
   assert.deepEqual(await listing(dir), before);
   assert.deepEqual([await ben.page.evaluate(() => localStorage.ran), ben.errors], [undefined, []]);
   await ben.page.context().close();

@@ -87,6 +87,21 @@ export async function hashOf(file: Blob, signal?: AbortSignal) {
   return bytesToHex(hash.digest());
 }
 
+/**
+ * Whether a stored file can stand in for an upload. A pod checks that its contents are not lost.
+ * A phone does not, because it would have to download a block of each file.
+ */
+export async function hasContents(folder: FolderRef, entry: Entry, signal?: AbortSignal) {
+  if (folder.backend.offline || entry.bytes === 0) return true;
+  try {
+    await readChunk(folder, entry, { offset: entry.bytes - 1 }, signal);
+    return true;
+  } catch (error) {
+    if (hasCode(error, 'unavailable') || hasCode(error, 'data-loss')) return false;
+    throw error;
+  }
+}
+
 interface Upload {
   path: string;
   file: File;

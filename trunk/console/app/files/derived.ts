@@ -45,7 +45,7 @@ const ENTRIES_MAX = 256;
 const CACHE_BYTES_MAX = 8e6;
 
 /** The best comes first. */
-const STATES = ['ok', 'missing-program', 'too-large', 'damaged'] as const;
+const STATES = ['ok', 'damaged', 'too-large', 'missing-program'] as const;
 const ORIGINS = ['metadata', 'name', 'mtime'] as const;
 
 const matching = (value: unknown, pattern: RegExp) =>

@@ -4,12 +4,12 @@ export type Media = { kind: 'image' | 'video' | 'audio'; type: string };
 
 const TYPES = new Map(
   Object.entries({
-    'image/jpeg': 'jpg jpeg jpe',
+    'image/jpeg': 'jpg jpeg jpe jfif',
     'image/png': 'png',
     'image/gif': 'gif',
     'image/webp': 'webp',
     'image/avif': 'avif',
-    'image/heic': 'heic heif',
+    'image/heic': 'heic heif hif',
     'image/bmp': 'bmp',
     'image/tiff': 'tif tiff',
     'image/svg+xml': 'svg',

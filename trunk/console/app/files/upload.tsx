@@ -14,7 +14,7 @@ import type { Context } from '../types.js';
 import { showError } from '../ui/controls.js';
 import { toast } from '../ui/dialog.js';
 import { type Picked, droppedFiles } from '../ui/files.js';
-import { type Entry, type FolderRef, hashOf, uploadFile } from './contents.ts';
+import { type Entry, type FolderRef, hasContents, hashOf, uploadFile } from './contents.ts';
 import { type Folder, folderLink, foldersIn } from './folder.ts';
 import { joinPath, mediaOf } from './names.ts';
 
@@ -174,10 +174,11 @@ async function uploadAll(job: Job, signal: AbortSignal, show: (at: number) => vo
   return report;
 }
 
-async function isAtPath({ backend, id }: FolderRef, { path, file }: Picked, signal: AbortSignal) {
+async function isAtPath(folder: FolderRef, { path, file }: Picked, signal: AbortSignal) {
   try {
-    const { kind, bytes, sha256 } = await backend.call('files.stat', { folder: id, path });
-    return kind === 'file' && bytes === file.size && sha256 === (await hashOf(file, signal));
+    const entry = await folder.backend.call('files.stat', { folder: folder.id, path });
+    if (entry.kind !== 'file' || entry.bytes !== file.size) return false;
+    return entry.sha256 === (await hashOf(file, signal)) && (await hasContents(folder, entry, signal));
   } catch (error) {
     if (hasCode(error, 'not-found')) return false;
     throw error;

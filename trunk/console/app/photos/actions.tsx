@@ -12,7 +12,7 @@ import { button } from '../ui/controls.js';
 import { toast } from '../ui/dialog.js';
 import type { IconName } from '../ui/icons.js';
 import { addToAlbum } from './album-dialogs.tsx';
-import { type Album, removeMembers, unneededCopies } from './albums.ts';
+import { type Album, lastCopyWarning, removeMembers, unneededCopies } from './albums.ts';
 import { type Change, byPlace, changeDetails } from './details.ts';
 import { deletionOf, download, withCopies } from './files.ts';
 import { timelineFilter } from './folders.tsx';
@@ -136,7 +136,8 @@ async function takeOut(context: Context, album: Album, photos: Photo[], onDelete
   };
   if (copies.length > 0) {
     const title = `the shared ${photos.length === 1 ? 'copy' : 'copies'} of ${titleOf(photos)}`;
-    return confirmDelete(context, { title, space: album.place.space?.id, remove, undo, onDeleted });
+    const [space, warning] = [album.place.space?.id, await lastCopyWarning(context.backend, copies)];
+    return confirmDelete(context, { title, space, warning, remove, undo, onDeleted });
   }
   await remove();
   onDeleted?.();

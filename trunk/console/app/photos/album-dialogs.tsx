@@ -20,7 +20,7 @@ import type { Context } from '../types.js';
 import { toast } from '../ui/dialog.js';
 import { albumLink, viewLink } from './address.ts';
 import { type Album, addFiles, addPhotos, copyTo, createAlbum, loadAlbums } from './albums.ts';
-import { renameAlbum, unneededCopies } from './albums.ts';
+import { lastCopyWarning, renameAlbum, unneededCopies } from './albums.ts';
 import { deletionOf } from './files.ts';
 import type { Located, Photo } from './photo.ts';
 
@@ -159,6 +159,7 @@ export async function deleteAlbum(context: Context, album: Album) {
         ? `${name} and its ${count(copies.length, 'shared file')}`
         : `${name}, but not its photos`,
     space: space?.id,
+    warning: await lastCopyWarning(context.backend, copies),
     async remove() {
       await deletion.remove();
       await backend.call('data.batch', {

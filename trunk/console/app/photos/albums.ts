@@ -4,10 +4,10 @@
 import { type Folder, foldersIn } from '../files/folder.ts';
 import { joinPath } from '../files/names.ts';
 import { newId } from '../model/documents.js';
-import { baseName } from '../model/format.js';
+import { baseName, count } from '../model/format.js';
 import { fieldPath, fieldsOf } from '../model/values.js';
 import { copyFile } from '../share/copy-files.ts';
-import { type Place, fromPlaces } from '../share/places.ts';
+import { type Place, fromPlaces, placeOf } from '../share/places.ts';
 import type { Backend, Fields } from '../types.js';
 import { monthOf } from './dates.ts';
 import { DetailsIndex, type Reference, changeDetails, textOf } from './details.ts';
@@ -225,4 +225,13 @@ export async function unneededCopies(album: Album, files?: Located[]) {
     'sha256',
     unneeded.map(({ sha256 }) => sha256),
   );
+}
+
+/** A photo that a member uploaded to a shared album has no original elsewhere. */
+export async function lastCopyWarning(backend: Backend, copies: Located[]) {
+  const hashes = new Set(copies.map(({ entry }) => entry.sha256));
+  const originals = await locate(await foldersIn(await placeOf(backend)), 'sha256', [...hashes]);
+  for (const { entry } of originals) hashes.delete(entry.sha256);
+  if (hashes.size === 0) return undefined;
+  return `This may delete the only copy of ${count(hashes.size, 'file')} that you do not have in your own folders.`;
 }

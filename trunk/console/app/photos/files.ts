@@ -2,7 +2,7 @@
 
 import { zip } from '../../../../sdk/js/src/account/zip.js';
 import { fromBase64 } from '../../../../sdk/js/src/attachments.js';
-import { READ_BYTES_MAX, hashOf, openFile, readChunk } from '../files/contents.ts';
+import { READ_BYTES_MAX, openFile, readChunk } from '../files/contents.ts';
 import { type Folder, foldersIn } from '../files/folder.ts';
 import { numbered } from '../files/names.ts';
 import { upload } from '../files/upload.tsx';
@@ -15,7 +15,7 @@ import { type Picked, saveFile } from '../ui/files.js';
 import { type Album, addFiles, directoryIn, inboxOf } from './albums.ts';
 import { monthOf } from './dates.ts';
 import { byPlace } from './details.ts';
-import { locate } from './library.ts';
+import { findStored, locate } from './library.ts';
 import { type Located, isMedia } from './photo.ts';
 
 /** Saves one file as it is, and several as a ZIP archive. */
@@ -116,10 +116,7 @@ export async function uploadPhotos(
   upload(context, inbox, directoryIn(place, monthOf(new Date().toISOString())), media, {
     ignoresNames: true,
     async isStored(file, signal) {
-      // Hashing is slow, and most new files have a size of their own.
-      const alike = await locate(searched, 'size', [file.size]);
-      const hash = alike.length > 0 && (await hashOf(file, signal));
-      const stored = alike.find(({ entry }) => entry.sha256 === hash);
+      const stored = await findStored(searched, file, signal);
       if (stored && album) await addFiles(album, [stored]);
       return Boolean(stored);
     },

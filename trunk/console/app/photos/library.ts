@@ -1,6 +1,7 @@
 // Finds the photos of the identity and of each space. A space's members can claim any hash or id,
 // so no lookup leaves its place.
 
+import { hasContents, hashOf } from '../files/contents.ts';
 import { type Derived, findDerived } from '../files/derived.ts';
 import { type Folder, foldersIn } from '../files/folder.ts';
 import { currentFiles } from '../files/queries.ts';
@@ -40,6 +41,16 @@ export async function locate(
     found.push(...entries.filter(({ path }) => isMedia(path)).map((entry) => ({ folder, entry })));
   }
   return found;
+}
+
+/** A photo that has the contents of a local file. */
+export async function findStored(folders: Folder[], file: Blob, signal?: AbortSignal) {
+  // Hashing is slow, and most new files have a size of their own.
+  const alike = await locate(folders, 'size', [file.size]);
+  const hash = alike.length > 0 && (await hashOf(file, signal));
+  for (const found of alike.filter(({ entry }) => entry.sha256 === hash)) {
+    if (await hasContents(found.folder, found.entry, signal)) return found;
+  }
 }
 
 /** The files that references name. A deleted photo is omitted. */

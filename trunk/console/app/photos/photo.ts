@@ -41,14 +41,13 @@ const MOTION_MAX = { ms: 6000, bytes: 15e6 };
 /** Hidden directories, and Synology's, hold other programs' thumbnails. */
 const HIDDEN = /(^|\/)(\.|@eaDir\/)/;
 
+/** Cameras' RAW files, and other formats without a decoder. They get a tile without a picture. */
+const UNDECODED = /\.(dng|cr[23w]|nef|nrw|arw|raf|orf|rw2|pef|srw|jxl)$/i;
+
 export function isMedia(path: string) {
   const media = mediaOf(path);
-  return (
-    Boolean(media) &&
-    media?.kind !== 'audio' &&
-    media?.type !== 'image/svg+xml' &&
-    !HIDDEN.test(path)
-  );
+  if (HIDDEN.test(path)) return false;
+  return media ? media.kind !== 'audio' && media.type !== 'image/svg+xml' : UNDECODED.test(path);
 }
 
 export const isVideo = ({ entry }: Located) => mediaOf(entry.path)?.kind === 'video';

@@ -78,8 +78,8 @@ function Picture({ photo, preview, isZoomed }: PictureProps) {
   const [broken, setBroken] = useState<string[]>([]);
   useLayoutEffect(() => setZoomed(wasZoomed || isZoomed), [isZoomed]);
   const addsDetail = (wasZoomed && !needsPreview(entry.path)) || type === 'image/gif';
-  const wantsOriginal =
-    !preview.loading && (!preview.value || addsDetail) && entry.bytes <= PICTURE_BYTES_MAX;
+  const isDecodable = type !== '' && entry.bytes <= PICTURE_BYTES_MAX;
+  const wantsOriginal = isDecodable && !preview.loading && (!preview.value || addsDetail);
   const original = useLoad(
     async (signal) => (wantsOriginal ? dataUrl(await openFile(folder, entry, signal), type) : ''),
     [wantsOriginal],
@@ -122,7 +122,8 @@ function Picture({ photo, preview, isZoomed }: PictureProps) {
   );
 }
 
-function causeOf({ derived }: Photo) {
+function causeOf({ entry, derived }: Photo) {
+  if (!mediaOf(entry.path)) return 'Photos cannot show this format.';
   if (!derived)
     return 'This browser cannot show it, and no computer with Rhizome has made a preview yet.';
   if (derived.state === 'missing-program') {

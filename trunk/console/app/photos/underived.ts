@@ -1,7 +1,8 @@
 // The photos of a folder that are in no pack, because no pod has read them yet.
 //
 // Finding them takes a pass over all versions. Its result is cached, and later only the newest
-// versions are read. If those do not explain the number of versions, the pass is repeated.
+// versions are read. The pass is repeated if those do not explain the number of versions, or if a
+// pack is gone: its replacement can lack the entries of files that still exist.
 
 import { cacheSlot } from '../files/cache-slot.ts';
 import type { FolderRef } from '../files/contents.ts';
@@ -69,8 +70,10 @@ export class Underived {
       unpacked.map(({ sha256 }) => sha256),
     );
     for (const file of unpacked) if (!derived.has(file.sha256)) add(this.#files, file);
+    const present = new Set(packs);
     this.#scan = scan && {
       ...scan,
+      ...(scan.packs.some((id) => !present.has(id)) && { scannedMs: 0 }),
       packs,
       versions: scan.versions + recent.count,
       newestMs: recent.newestMs,
@@ -78,7 +81,7 @@ export class Underived {
     onChange();
     const isUnexplained =
       this.#scan?.versions !== versions && versions === (await countVersions(folder));
-    if (!scan || isUnexplained || Math.abs(Date.now() - scan.scannedMs) > SCAN_AGE_MS_MAX) {
+    if (isUnexplained || Math.abs(Date.now() - (this.#scan?.scannedMs ?? 0)) > SCAN_AGE_MS_MAX) {
       await this.#rescan(folder, { packs, newestMs: recent.newestMs }, signal);
       onChange();
     }

@@ -8,6 +8,8 @@ import { placeOf } from './places.ts';
 interface Deletion {
   title: string;
   space?: string;
+  /** A consequence that the user may not expect. */
+  warning?: string;
   ref?: Ref;
   /** Replaces the deletion of `ref`. */
   remove?(): Promise<unknown>;
@@ -18,16 +20,22 @@ interface Deletion {
 
 /** Asks before deleting an item, and names the people who lose it. */
 export async function confirmDelete(context: Context, deletion: Deletion) {
-  const { title, ref, remove, onDeleted } = deletion;
+  const { title, warning, ref, remove, onDeleted } = deletion;
   const { space, backend } = await placeOf(context.backend, deletion.space ?? context.space, ref);
   const isShared = space && otherReaders(space).length > 0;
-  const body = isShared ? (
+  const effect = isShared ? (
     <>
       <Notice tone="warn">It is shared, so it is deleted for {everyoneIn(space)}.</Notice>
       <p>Anyone who can edit it can restore it from Trash.</p>
     </>
   ) : (
     <p>It is deleted on all your devices. You can restore it from Trash.</p>
+  );
+  const body = (
+    <>
+      {warning && <Notice tone="warn">{warning}</Notice>}
+      {effect}
+    </>
   );
   const submit = isShared ? 'Delete for everyone' : 'Delete';
   confirmAction(context, { title: `Delete ${title}?`, submit, kind: 'danger', body }, async () => {
