@@ -218,6 +218,7 @@ const MAIN_HELP: Expect = expect![[r#"
       device       List, link, rename and remove devices
       peer         Add, list, test and remove cloud peers
       identity     Create, list and switch identities
+      link         Share files by encrypted link, with people who have no account
       space        Share documents with other people
       proposal     Propose changes to a space, and review them
       app          Authorize, install and revoke apps
