@@ -274,7 +274,7 @@ mod tests {
     #[test]
     fn our_crates_have_no_dependency_that_the_lock_of_the_targets_lacks() {
         let read = |path: &str| std::fs::read_to_string(root().join(path)).unwrap();
-        let lock = read("tests/fuzz/Cargo.lock");
+        let (lock, workspace) = (read("tests/fuzz/Cargo.lock"), read("Cargo.toml"));
         for folder in TARGETS.iter().flat_map(|(_, folders)| *folders) {
             let name = format!("\nname = \"rhizome-{}\"", folder.rsplit('/').next().unwrap());
             let Some(locked) = lock.split("[[package]]").find(|one| one.starts_with(&name)) else {
@@ -285,6 +285,9 @@ mod tests {
             let lines = table.unwrap().lines().skip(1).filter(|line| !line.contains("optional"));
             let wanted = lines.filter_map(|line| line.split(['.', ' ', '#']).next());
             for name in wanted.filter(|name| !name.is_empty()) {
+                // A lock file names a renamed dependency by its package.
+                let renamed = workspace.split_once(&format!("\n{name} = {{ package = \""));
+                let name = renamed.and_then(|(_, rest)| rest.split('"').next()).unwrap_or(name);
                 assert!(locked.contains(&format!(" \"{name}")), "{folder} needs {name}");
             }
         }
