@@ -11,7 +11,7 @@ import { pdf } from '../../cli/test/media.js';
 import { Tab, skip } from './browser.js';
 import { skip as skipHttps, startHost } from './host.js';
 import { launchFor, newPhone } from './phone.js';
-import { Pod, ROOT, folderWith } from './pod.js';
+import { Pod, ROOT, folderWith, until } from './pod.js';
 import { runSteps } from './steps.js';
 
 const ATTACK = 'document.title=`ran`';
@@ -38,7 +38,7 @@ test('links open without an account', { skip: skip || skipHttps }, async (t) => 
   await pod.run('folder', 'wait', 'Vault');
   const browser = await launchFor(t, host);
   const visitors = await Promise.all([1, 2, 3].map(() => newPhone(t, browser, { 'pods.test': host.port })));
-  const steps = [share, threeOpenIt, nothingRuns, isSandboxed, password, album, revoke];
+  const steps = [share, threeOpenIt, nothingRuns, isSandboxed, password, album, revoke, renamed];
   await runSteps(t, steps, { browser, pod, vault, visitors });
   assert.deepEqual(visitors.flatMap(({ errors }) => errors), []);
 });
@@ -176,4 +176,17 @@ async function revoke({ browser, pod, visitors: [, cleo, dan] }) {
   await cleo.sees('no longer shared');
   await dan.page.reload();
   await dan.sees('no longer shared');
+}
+
+async function renamed({ browser, pod }) {
+  const { link } = await pod.run('link', 'create', 'Vault/Trip/Scans');
+  await pod.ask('files.move', { folder: 'Vault', path: 'Trip/Scans', to: 'Trip/Tickets' });
+  await until('the link has a reason', async () => {
+    const { links } = await pod.ask('link.list');
+    return /was renamed/.test(links.find(({ id }) => id === link.id).reason);
+  });
+  const ana = await Tab.open(browser, pod);
+  await ana.go('Links');
+  await ana.sees('its directory was renamed, moved or deleted');
+  await ana.sees('Needs your attention');
 }

@@ -24,6 +24,9 @@ const STATES: Record<Link['state'], [string, Tone]> = {
   unknown: ['Not checked', 'plain'],
 };
 
+/** An active link with a reason shows less than its source has, or an earlier state of it. */
+const IMPAIRED: [string, Tone] = ['Needs your attention', 'warn'];
+
 export function Links() {
   const { backend } = usePod();
   const state = useLive(() => backend.call('link.list', {}), []);
@@ -50,7 +53,8 @@ export function Links() {
 
 function LinkRow({ link, reload }: { link: Link; reload(): Promise<void> }) {
   const context = usePod();
-  const [{ id, url }, [state, tone]] = [link, STATES[link.state]];
+  const { id, url } = link;
+  const [state, tone] = link.state === 'active' && link.reason ? IMPAIRED : STATES[link.state];
   const title = link.title || 'A link from another device';
   const facts = [
     `Until ${dateTime(link.expires_ms)}`,

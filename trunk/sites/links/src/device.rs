@@ -1,6 +1,7 @@
 //! The owner's side: selecting, encrypting and uploading, and keeping links up to date.
 
 pub(crate) mod activity;
+mod capacity;
 pub(crate) mod client;
 mod contents;
 pub(crate) mod create;

@@ -40,6 +40,12 @@ pub(crate) struct Listed {
     pub(crate) preview: Option<Object>,
 }
 
+impl Listed {
+    pub(crate) fn objects(&self) -> impl Iterator<Item = Object> + use<> {
+        [Some(self.object), self.thumbnail, self.preview].into_iter().flatten()
+    }
+}
+
 impl Listing<'_> {
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
         serde_json::to_vec(self).expect("a listing has a JSON form")

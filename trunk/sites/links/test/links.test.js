@@ -45,9 +45,10 @@ test('links', async (t) => {
   };
   const steps = [
     aDirectoryAndNothingElse, followsItsSource, aFileIsFollowedThroughRenames, hiddenFiles,
-    aLaterDirectoryStaysPrivate, policy, passwords, locations, aSpace, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry, removingTheHost,
+    aLaterDirectoryStaysPrivate, aRenamedDirectory, policy, passwords, locations, aSpace, aFormerSpace,
+    anOutgrownLink, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry, removingTheHost,
   ];
-  await runSteps(t, steps, { clock, host, ana, vault, create, listed, blocks });
+  await runSteps(t, steps, { t, clock, host, ana, vault, create, listed, blocks });
 });
 
 const shows = (link, expected) =>
@@ -133,6 +134,13 @@ async function aLaterDirectoryStaysPrivate({ ana, vault, create, listed }) {
   assert.equal((await visit(link.url)).files.size, 0);
 }
 
+async function aRenamedDirectory({ vault, create, listed }) {
+  const link = await create('Trip 2');
+  renameSync(join(vault, 'Trip 2'), join(vault, 'Trip 3'));
+  await shows(link, []);
+  await until('the list says why', async () => /was renamed.*create a new link/.test((await listed(link)).reason));
+}
+
 async function policy({ trip }) {
   const { origin, pathname } = new URL(trip.url);
   const sources = async (host) => {
@@ -184,6 +192,49 @@ async function aSpace({ ana }) {
   const album = { v: 1, folder, title: 'Best', photos: { ['0'.repeat(32)]: { path: 'may.txt', sha256 } } };
   await ana.ask('data.set', { space, path: 'photo-albums/best', fields: album });
   await shows((await run(ana, 'link create --album Best --space Club')).link, ['may.txt']);
+}
+
+/** Shares a new folder with two files, which no directory syncs. */
+async function shareNewFolder(pod, name, space) {
+  const { id: folder } = await pod.ask('files.create', { space, name });
+  for (const path of ['a.txt', 'b.txt']) await pod.ask('files.put', { space, folder, path, data: btoa(path) });
+  const { link } = await run(pod, 'link create', name, ...(space ? ['--space', space] : []));
+  return { folder, link };
+}
+
+async function aFormerSpace({ t, host, ana }) {
+  const ben = await tenant(t, host, 'Ben');
+  for (const [space, end] of [
+    ['Club', () => run(ben, 'space leave Club')],
+    ['Choir', () => run(ana, 'space remove Choir Ben')],
+  ]) {
+    if (space !== 'Club') await run(ana, 'space create', space);
+    await ben.joinSpace(ana, space);
+    const { link } = await shareNewFolder(ben, 'Scores', space);
+    await end();
+    await shows(link, []);
+    const reason = async () => (await run(ben, 'link list')).links[0].reason;
+    await until('the list says why', async () => /no longer a member of its space/.test(await reason()));
+    await run(ben, 'link revoke', link.id);
+  }
+  await ben.stop();
+}
+
+async function anOutgrownLink({ ana, listed }) {
+  const { folder, link } = await shareNewFolder(ana, 'Films');
+  // An imported version can have 64 GiB without taking them on the disk.
+  const [app, collection] = ['org.rhizome.files', `folders/${folder}/versions`];
+  const [{ fields }] = (await ana.ask('data.query', { app, collection })).documents;
+  const [id, size] = ['1'.repeat(32), 65_536 * MIB];
+  const content = { __blob__: { ...fields.content.__blob__, bytes: size } };
+  await ana.ask('data.set', { app, path: `${collection}/${id}`, fields: { ...fields, file: id, path: 'huge.bin', size, content } });
+  await ana.ask('files.delete', { folder, path: 'a.txt' });
+  assert.equal((await shows(link, ['b.txt'])).listing.omitted, 1);
+  await ana.stop();
+  await ana.start();
+  await until('the list says why', async () => /lacks 1 file; huge.bin: a link can hold/.test((await listed(link)).reason));
+  assert.match((await attempt(ana, 'link create Films')).output, /a link can hold/);
+  await run(ana, 'folder delete Films --permanently');
 }
 
 async function badInput({ ana }) {

@@ -11,6 +11,8 @@ pub(crate) struct Activity {
     creating: Mutex<BTreeSet<LinkId>>,
     /// The files that a link cannot include.
     pub(super) omissions: Notices,
+    /// Why a link shows none or only a part of its source, as known without an upload.
+    pub(super) shortfalls: Notices,
     /// Why a link lacks recent changes.
     pub(super) failures: Notices,
     changes: watch::Sender<()>,

@@ -57,8 +57,8 @@ pub(crate) async fn list(caller: &Caller) -> Result<LinksAnswer, ApiError> {
         let is_lost = responded.contains(&record.host);
         let absent = if is_lost { LinkState::Lost } else { LinkState::Unknown };
         let mut link = record.describe(status, absent);
-        let Activity { failures, omissions, .. } = node.state();
-        let notice = failures.get(&record.id).or_else(|| omissions.get(&record.id));
+        let Activity { failures, shortfalls, omissions, .. } = node.state();
+        let notice = [failures, shortfalls, omissions].iter().find_map(|it| it.get(&record.id));
         link.reason = link.reason.or((!is_live).then(|| HOST_GONE.to_owned())).or(notice);
         answer.links.push(link);
     }

@@ -3,13 +3,14 @@
 //! An object's key depends only on the link's secret and the contents, so its blocks are known by
 //! name before anything is read. That makes uploads resumable, and updates incremental.
 
+use super::capacity;
 use super::client::Client;
 use super::contents::{Contents, Reader};
 use super::record::Record;
 use super::select::{Item, Selection};
 use crate::cipher::{CHUNK_BYTES, Object};
 use crate::listing::{Layout, Listed, Listing};
-use crate::protocol::{BLOCKS_MAX, BlockName, Planned, Request, Status, total};
+use crate::protocol::{BlockName, Planned, Request, Status, total};
 use rhizome_api::format::bytes;
 use rhizome_api::import::Item as Omitted;
 use rhizome_api::link::LinkEvent;
@@ -23,15 +24,16 @@ use tokio::sync::mpsc::Sender;
 /// A request is sent once it has this much, so that it stays below the limit of a frame.
 const BATCH_BYTES: usize = 5 << 19;
 
-/// Of [`BLOCKS_MAX`], this many are left for the listing.
-const LISTING_BLOCKS: u64 = 64;
-
 /// A selection with the keys of one link.
 pub(super) struct Draft<'a> {
     record: &'a Record,
     selection: &'a Selection,
-    /// One for each item.
+    /// The items that fit the link.
+    items: Vec<&'a Item>,
+    /// One for each of `items`.
     files: Vec<Listed>,
+    /// The others.
+    excess: Vec<Omitted>,
 }
 
 pub(super) struct Published {
@@ -63,7 +65,23 @@ impl<'a> Draft<'a> {
                 preview: item.preview.as_ref().map(|it| object(record, it, "")),
             }
         };
-        Self { record, selection, files: selection.items.iter().map(list).collect() }
+        let all = Vec::from_iter(selection.items.iter().map(list));
+        let left_out = capacity::excess(&all);
+        let (mut items, mut files, mut excess) = (Vec::new(), Vec::new(), Vec::new());
+        for (at, (item, file)) in selection.items.iter().zip(all).enumerate() {
+            if left_out.contains(&at) {
+                excess.push(Omitted { path: file.path, reason: capacity::LIMIT.to_owned() });
+            } else {
+                items.push(item);
+                files.push(file);
+            }
+        }
+        Self { record, selection, items, files, excess }
+    }
+
+    /// The files that exceed the capacity of a link. An update leaves them out.
+    pub(super) fn excess(&self) -> &[Omitted] {
+        &self.excess
     }
 
     /// Changes with the selection. The host has this revision once nothing more can be included.
@@ -81,7 +99,7 @@ impl<'a> Draft<'a> {
     ) -> Result<Published, ApiError> {
         let mut upload = Upload::begin(client, self, reader, events).await?;
         let (mut files, mut omitted, mut may_grow) = (Vec::new(), Vec::new(), false);
-        for (item, file) in self.selection.items.iter().zip(&self.files) {
+        for (item, file) in self.items.iter().zip(&self.files) {
             let reason = match upload.item(item, file).await? {
                 Ok(()) if upload.previews(item, file).await? => {
                     files.push(file.clone());
@@ -127,12 +145,12 @@ impl<'a> Draft<'a> {
     fn listing(&self, files: &[Listed]) -> Contents {
         let (mut layout, title) = (self.selection.layout, &self.selection.title);
         // A note or a single file is the first one.
-        if files.first().map(|it| &it.path) != self.files.first().map(|it| &it.path)
+        if files.first().map(|it| &it.path) != self.selection.items.first().map(|it| &it.path)
             && layout != Layout::Album
         {
             layout = Layout::Folder;
         }
-        let omitted = self.files.len() - files.len();
+        let omitted = self.selection.items.len() - files.len();
         Contents::Inline(Arc::new(Listing { v: 1, layout, title, files, omitted }.to_bytes()))
     }
 }
@@ -146,12 +164,8 @@ fn revision(listing: Object) -> String {
     listing.key.derive(&[b"revision"]).name()
 }
 
-fn objects_of(file: &Listed) -> impl Iterator<Item = Object> + use<> {
-    [Some(file.object), file.thumbnail, file.preview].into_iter().flatten()
-}
-
 fn blocks_of(file: &Listed) -> impl Iterator<Item = BlockName> + use<> {
-    objects_of(file).flat_map(Object::blocks)
+    file.objects().flat_map(Object::blocks)
 }
 
 struct Upload<'a> {
@@ -177,10 +191,9 @@ impl<'a> Upload<'a> {
         reader: Reader,
         events: Option<&'a Sender<LinkEvent>>,
     ) -> Result<Self, ApiError> {
-        let counts = draft.files.iter().flat_map(objects_of).map(Object::block_count);
-        if counts.fold(LISTING_BLOCKS, u64::saturating_add) > BLOCKS_MAX {
-            let message = "a link can hold about 65,000 small files, 10,000 photos or 63 GiB";
-            return Err(ApiError::new(Problem::TOO_LARGE, message).hint("share a part of it"));
+        if events.is_some() && !draft.excess.is_empty() {
+            let error = ApiError::new(Problem::TOO_LARGE, capacity::LIMIT);
+            return Err(error.hint("share a part of it"));
         }
         let (record, blocks) = (draft.record, draft.files.iter().flat_map(blocks_of).collect());
         let request = Request::Plan { id: record.id.clone(), blocks };

@@ -16,6 +16,8 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Keeps the record of a selection within the size of a document.
 const FILES_MAX: usize = 2_000;
 
+const DIRECTORY_GONE: &str = "its directory was renamed, moved or deleted; create a new link";
+
 /// A file as visitors get it.
 pub(super) struct Item {
     pub(super) path: String,
@@ -41,11 +43,17 @@ pub(super) struct Selection {
     /// The `file` ids of the selected directory: none if it has no version, and several while
     /// concurrent ones are not resolved.
     pub(super) directories: Vec<String>,
+    /// Why it is empty, if the source is known to be gone.
+    pub(super) absence: Option<&'static str>,
 }
 
 impl Selection {
     pub(super) fn empty() -> Self {
         Self::new(Layout::Folder, String::new(), Vec::new())
+    }
+
+    pub(super) fn absent(reason: &'static str) -> Self {
+        Self { absence: Some(reason), ..Self::empty() }
     }
 
     /// Numbers the items that have the path of an earlier one.
@@ -60,12 +68,16 @@ impl Selection {
                 item.path = format!("{stem} ({number}){extension}");
             }
         }
-        Self { layout, title, items, hidden: 0, directories: Vec::new() }
+        Self { layout, title, items, hidden: 0, directories: Vec::new(), absence: None }
     }
 
-    /// Empty if another directory has taken the path of the one with this `file` id.
+    /// Empty unless the directory with this `file` id still has the selected path.
     pub(super) fn of_directory(self, id: Option<&String>) -> Self {
-        if id.is_none_or(|id| self.directories.contains(id)) { self } else { Self::empty() }
+        if id.is_none_or(|id| self.directories.contains(id)) {
+            self
+        } else {
+            Self::absent(DIRECTORY_GONE)
+        }
     }
 
     /// Reads the index, which blocks. `source` must come from [`pin`].

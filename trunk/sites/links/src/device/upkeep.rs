@@ -13,7 +13,9 @@ use futures_util::future::select_all;
 use rhizome_api::format::counted;
 use rhizome_api::import::Item as Omitted;
 use rhizome_api::link::{LinkSource, LinkState};
+use rhizome_api::space::SpaceState;
 use rhizome_api::{ApiError, Problem};
+use rhizome_handlers::space::Spaces;
 use rhizome_home::blocking::block_in_place;
 use rhizome_node::identity::handle::Pulse;
 use rhizome_node::{Caller, Identity, Node};
@@ -37,7 +39,8 @@ const KEYRING_INTERVAL: Duration = Duration::from_secs(30);
 const CHECK_INTERVAL: Duration = Duration::from_secs(60 * 60);
 const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 
-const EMPTY: &str = "it shows nothing: its source is empty, or was moved or deleted";
+const EMPTY: &str = "its source is empty, or was moved or deleted";
+const SPACE_GONE: &str = "you are no longer a member of its space";
 
 /// Runs until the identity closes.
 pub(crate) async fn run(node: Node, identity: Arc<Identity>) {
@@ -100,6 +103,19 @@ pub(super) async fn source_caller(
 pub(super) fn notice(omitted: &[Omitted]) -> Option<String> {
     let (Omitted { path, reason }, count) = (omitted.first()?, omitted.len() as u64);
     Some(format!("it lacks {}; {path}: {reason}", counted(count, "file", "files")))
+}
+
+fn shortfall(selection: &Selection, draft: &Draft) -> Option<String> {
+    let emptiness = || format!("it shows nothing: {}", selection.absence.unwrap_or(EMPTY));
+    selection.items.is_empty().then(emptiness).or_else(|| notice(draft.excess()))
+}
+
+/// Whether the user has left a space or was removed, and so no longer learns of its deletions.
+async fn is_former_member(client: &Client, space: Option<&str>) -> Result<bool, ApiError> {
+    let Some(space) = space else { return Ok(false) };
+    let spaces = Spaces::new(rhizome_sharing::platform(&client.node, &client.identity), None);
+    let membership = spaces.lookup(space, &|_| true)?;
+    Ok(membership.entry()?.left || membership.describe().await?.state == SpaceState::Removed)
 }
 
 /// A link needs no request while its source and the connection to its host are the same.
@@ -167,8 +183,12 @@ impl Upkeep {
             true => None,
             false => Some(self.read(client, record).await?),
         };
-        let revision =
-            source.as_ref().map(|(_, selection)| Draft::new(record, selection).revision());
+        let revision = source.as_ref().map(|(_, selection)| {
+            let draft = Draft::new(record, selection);
+            let activity = client.node.state::<Activity>();
+            activity.shortfalls.set(&record.id, shortfall(selection, &draft));
+            draft.revision()
+        });
         if let Some(last) = self.checked.get(&record.id)
             && (&last.revision, last.connection, last.has_ended)
                 == (&revision, connection, has_ended)
@@ -189,12 +209,25 @@ impl Upkeep {
         record: &Record,
     ) -> Result<(Caller, Selection), ApiError> {
         let Client { node, identity, .. } = client;
-        let caller = source_caller(node, identity, record.space.as_deref(), &record.source).await?;
+        let without_space =
+            || (Caller::owner(node).bound_to(Arc::clone(identity)), Selection::absent(SPACE_GONE));
+        let space = record.space.as_deref();
+        let caller = match source_caller(node, identity, space, &record.source).await {
+            Ok(caller) => caller,
+            Err(error) => {
+                return is_former_member(client, space).await?.then(without_space).ok_or(error);
+            }
+        };
         let replica = caller.identity()?;
         replica.connections().settled().await;
         let mut pulse = replica.handle.pulse();
         let is_current = pulse.borrow_and_update().current;
         self.pulses.push(pulse);
+        // The replica of a former member can stay open.
+        let holder = replica.is_space().then(|| replica.id().to_string());
+        if is_former_member(client, holder.as_deref()).await? {
+            return Ok(without_space());
+        }
         // A device that is catching up would bring back files that were deleted, or drop new ones.
         if !is_current || replica.is_half_restored() {
             return Err(ApiError::new(Problem::ABORTED, "this device is still syncing"));
@@ -234,11 +267,7 @@ async fn reconcile(
         return Ok(false);
     }
     let (draft, activity) = (Draft::new(record, &selection), client.node.state::<Activity>());
-    let emptiness = selection.items.is_empty().then(|| EMPTY.to_owned());
     if draft.revision() == status.revision {
-        if emptiness.is_some() {
-            activity.omissions.set(&record.id, emptiness);
-        }
         return Ok(true);
     }
     // An upload can take hours, and the next link must not bring back what is deleted meanwhile.
@@ -248,7 +277,7 @@ async fn reconcile(
     let published = replica.handle.while_open(publishing).await??;
     match notice(&published.omitted) {
         Some(notice) if published.may_grow => return Err(ApiError::new(Problem::PARTIAL, notice)),
-        notice => activity.omissions.set(&record.id, notice.or(emptiness)),
+        notice => activity.omissions.set(&record.id, notice),
     }
     Ok(true)
 }
