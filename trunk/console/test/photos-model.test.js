@@ -232,6 +232,9 @@ test('albums, details and photos without results on a pod', async (t) => {
     assert.equal(await photos.findStored([folder], new Blob(['kelp'])), undefined);
     const lost = new photos.PodError({ code: 'unavailable', message: 'no device has it' });
     const call = (method, request) => (method === 'files.read' ? Promise.reject(lost) : pod.ask(method, request));
-    assert.equal(await photos.findStored([{ ...folder, backend: { call } }], new Blob(['kept'])), undefined);
+    // Only the phone's backend has `offline`.
+    for (const backend of [{ call }, { call, offline: {} }]) {
+      assert.equal(await photos.findStored([{ ...folder, backend }], new Blob(['kept'])), undefined);
+    }
   });
 });

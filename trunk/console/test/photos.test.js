@@ -352,7 +352,7 @@ async function swipe(phone, fromX, toX) {
   await touch('touchEnd');
 }
 
-async function onPhone({ t, ana, pod, browser, host, card }) {
+async function onPhone({ t, ana, pod, browser, host, dir, card }) {
   const traffic = await meter(t, host.port);
   const phone = await newPhone(t, browser, { 'pods.test': traffic.port });
   await linkByQrCode(ana, phone);
@@ -386,6 +386,11 @@ async function onPhone({ t, ana, pod, browser, host, card }) {
   await phone.dialog('old.mp4').click('Previous photo');
   assert.match(await seek(phone), /^https:\/\/pods\.test\/app\/videos\//);
   await phone.dialog('film.mp4').click('Close');
+
+  // The phone reads the stored copy from the host.
+  await phone.choose('Upload', join(dir, 'cat.jpg'));
+  await phone.dialog('Upload').sees('Uploaded 0 of 1 file. Skipped 1 file');
+  await phone.dialog('Upload').click('Done');
 
   // No pod runs that could make its thumbnail.
   await phone.choose('Upload', join(card, 'IMG_20220102_030405.jpg'));

@@ -88,13 +88,14 @@ export async function hashOf(file: Blob, signal?: AbortSignal) {
 }
 
 /**
- * Whether a stored file can stand in for an upload. A pod checks that its contents are not lost.
- * A phone does not, because it would have to download a block of each file.
+ * Whether a stored file can stand in for an upload: its last block can be read. A file that no
+ * connected device has may be lost, and a second copy costs less than a lost original.
  */
-export async function hasContents(folder: FolderRef, entry: Entry, signal?: AbortSignal) {
-  if (folder.backend.offline || entry.bytes === 0) return true;
+export async function hasContents({ backend, id }: FolderRef, entry: Entry, signal?: AbortSignal) {
+  if (entry.bytes === 0) return true;
   try {
-    await readChunk(folder, entry, { offset: entry.bytes - 1 }, signal);
+    const request = { folder: id, version: entry.version, offset: entry.bytes - 1 };
+    await backend.call('files.read', request, { signal });
     return true;
   } catch (error) {
     if (hasCode(error, 'unavailable') || hasCode(error, 'data-loss')) return false;

@@ -3,6 +3,7 @@
 
 import { type PackSummary, listPacks } from '../files/derived.ts';
 import type { Folder } from '../files/folder.ts';
+import { yieldToPage } from '../files/queries.ts';
 import { coalesce } from '../model/coalesce.ts';
 import { Observable } from '../notes/observable.ts';
 import type { Backend } from '../types.js';
@@ -65,7 +66,7 @@ export class Timeline extends Observable implements Feed {
     [this.warnings, this.#shown, this.#packs] = [warnings, shown, packs];
     this.#summarize();
     // The grid names its months once it is drawn, and they matter more than the search.
-    await new Promise((resolve) => setTimeout(resolve));
+    await yieldToPage();
     await this.#fill();
     this.#findUnderived();
   });
