@@ -7,7 +7,7 @@ import { existsSync, readFileSync, readdirSync, rmSync, symlinkSync, utimesSync,
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { settled } from '../../../sdk/js/test/support/barrier.js';
+import { settled, spaceSettled } from '../../../sdk/js/test/support/barrier.js';
 import { eventually, passes, until, untilOk } from '../../../sdk/js/test/support/wait.js';
 import { PROGRAM, Pod, folderWith } from '../../console/test/pod.js';
 import { addTenant, linkDevice, startHost } from '../../hosting/admin/test/support.js';
@@ -43,6 +43,14 @@ const entryOf = (pod, place, bytes, state = 'ok') =>
   untilOk(`a file is ${state}`, async () =>
     (await entriesOf(pod, place)).find((entry) => entry.sha256 === sha256(bytes) && entry.state === state),
   );
+
+/** The pod's files that contain the block of a part. */
+function blockFilesOf(pod, part) {
+  const digest = Buffer.from(part.__blob__.link.$bytes, 'base64').subarray(-32);
+  return readdirSync(pod.dir, { recursive: true })
+    .map((path) => join(pod.dir, path))
+    .filter((path) => path.endsWith('.pack') && readFileSync(path).includes(digest));
+}
 
 /** A PNG whose header claims 30,000 × 30,000 pixels. */
 const HUGE_PNG = Buffer.from(
@@ -196,11 +204,7 @@ test('the blocks of expired results are freed, and small packs are merged', { sk
   writeFileSync(join(dir, 'letter.pdf'), letter);
   await entryOf(pod, place, letter);
   const [part] = (await packsOf(pod, place)).find(({ kind }) => kind === 'text').parts;
-  const digest = Buffer.from(part.__blob__.link.$bytes, 'base64').subarray(-32);
-  const isStored = () =>
-    readdirSync(pod.dir, { recursive: true })
-      .filter((path) => path.endsWith('.pack'))
-      .some((path) => readFileSync(join(pod.dir, path)).includes(digest));
+  const isStored = () => blockFilesOf(pod, part).length > 0;
   assert.equal(isStored(), true);
   rmSync(join(dir, 'letter.pdf'));
   await pod.run('folder', 'wait');
@@ -214,26 +218,38 @@ test('results that are lost with their device raise no alarm, and are derived ag
   const [host, desktop] = [await startHost(t), await Pod.configured(t, { derive: false })];
   await desktop.run('init', '--name', 'Ana', '--kind', 'desktop');
   await desktop.addHost((await host.run('admin', 'invite', 'create', '--for', 'Ana', '--quota', '1GiB')).url);
-  const command = ['env', 'RHIZOME_TIMING=derive_ms=1', PROGRAM];
-  const laptop = await linkDevice(t, desktop, 'laptop', await Pod.configured(t, { command, upload_bandwidth: '64KiB' }));
-  // The limit holds its text back, but not the documents of its pack.
-  const page = () => Array.from({ length: 9 }, () => randomBytes(18).toString('hex')).join(') Tj 0 -12 Td (');
-  const book = pdf(...Array.from({ length: 3_000 }, page));
+  const laptop = await linkDevice(t, desktop, 'laptop', await Pod.configured(t, { derive: false }));
+  const book = pdf('Chapter one');
   const { place } = await addFolder(desktop, { 'book.pdf': book });
+  await settled(desktop, laptop);
+  const { version } = await desktop.ask('files.stat', { ...place, path: 'book.pdf' });
+  await untilOk('the laptop has the book', () => laptop.ask('files.read', { ...place, version }));
+
+  // The laptop derives alone, and later sends the documents of its pack, but not the text.
+  await Promise.all([host, desktop, laptop].map((pod) => pod.stop()));
+  laptop.command = ['env', 'RHIZOME_DERIVE=true', 'RHIZOME_TIMING=derive_ms=1', PROGRAM];
+  await laptop.start();
+  await entryOf(laptop, place, book);
+  const [lost] = await packsOf(laptop, place);
+  await laptop.stop();
+  for (const path of blockFilesOf(laptop, lost.parts[0])) rmSync(path);
+  laptop.command = [PROGRAM];
+  await Promise.all([host, desktop, laptop].map((pod) => pod.start()));
   await entryOf(desktop, place, book);
-  const [lost] = await packsOf(desktop, place);
   await laptop.stop('SIGKILL');
   await desktop.run('device', 'lost', 'second', '--confirm=second');
   await eventually(async () => (await desktop.ask('status')).state.is, 'up-to-date');
-  assert.equal((await desktop.ask('status')).storage.attachments_missing, 0);
+  // Status and restore omit a count of zero.
+  assert.equal((await desktop.ask('status')).storage.attachments_missing, undefined);
   await desktop.run('sync');
   const disk = await folderWith('disk', { words: (await desktop.run('recovery', 'kit')).words });
   const [backup, restored] = [join(disk, 'backup.car'), await Pod.empty(t)];
   assert.equal((await desktop.run('backup', 'create', backup)).left_out, 0);
   assert.equal((await desktop.run('backup', 'verify', backup)).attachments_missing, 0);
   const restore = ['backup', 'restore', backup, '--offline', '--words-file', join(disk, 'words'), '--yes'];
-  assert.equal((await restored.run(...restore)).attachments_missing, 0);
+  assert.equal((await restored.run(...restore)).attachments_missing, undefined);
   await restored.stop();
+  assert.deepEqual(await packsOf(desktop, place), [lost]);
   await desktop.stop();
   desktop.command = ['env', 'RHIZOME_DERIVE=true', PROGRAM];
   await desktop.start();
@@ -242,7 +258,7 @@ test('results that are lost with their device raise no alarm, and are derived ag
     return (await packsOf(desktop, place)).every(({ id }) => id !== lost.id);
   });
   const entry = await entryOf(desktop, place, book);
-  assert.match(`${await entry.read(entry.text)}`, /^[0-9a-f]{36}\n/);
+  assert.match(`${await entry.read(entry.text)}`, /^Chapter one/);
 });
 
 test('a program runs with limits and without secrets, and ends with its pod', async (t) => {
@@ -304,6 +320,8 @@ test('the spaces that a user owns count towards the quota', { skip: skipLong }, 
   await pod.run('space', 'create', 'Trip');
   await pod.run('folder', 'add', await folderWith('Films', { 'a.bin': randomBytes(3_800_000) }), '--space', 'Trip');
   const { dir } = await addFolder(pod, { 'b.bin': randomBytes(3_800_000) });
+  // The space learns its quota from the host.
+  await spaceSettled('Trip', pod);
   writeFileSync(join(dir, 'photo.png'), picture('png'));
   const pauses = async () => (await pod.ask('folder.status')).folders.map((it) => it.derived?.paused);
   await until('deriving pauses', async () => (await pauses()).includes('the cloud peer is nearly full'));
