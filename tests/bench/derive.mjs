@@ -4,16 +4,12 @@
 // Usage: node tests/bench/derive.mjs PATH-TO-RHIZOME [PHOTOS] [SAMPLE.jpg]
 // Without a sample, it uses a synthetic photo of 12 megapixels.
 
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { once } from 'node:events';
 import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { request } from 'node:http';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { text } from 'node:stream/consumers';
-import { setTimeout as pause } from 'node:timers/promises';
+import { Pod, freeAddress, until } from './pod.mjs';
 
 const [given, count = '100', sample] = process.argv.slice(2);
 const photos = Number(count);
@@ -23,19 +19,11 @@ if (!given || !Number.isInteger(photos) || photos < 1) {
 
 const CPU_RUNS = Math.min(photos, 20);
 const SYNC_RUNS = 3;
-const TIMEOUT_MS = 60 * 60 * 1000;
 const TICK_MS = 10;
 
 const program = resolve(given);
 const root = mkdtempSync(join(tmpdir(), 'rhizome-derive-'));
 const [photo, library] = [join(root, 'input'), join(root, 'library')];
-
-/** @param {() => Promise<boolean>} check */
-async function until(check) {
-  for (const started = Date.now(); !(await check()); await pause(50)) {
-    if (Date.now() - started > TIMEOUT_MS) throw new Error('timed out');
-  }
-}
 
 /** The mean CPU milliseconds of a command. @param {string} name @param {string[]} words */
 function cpuMs(name, words) {
@@ -62,62 +50,34 @@ function compareCpu() {
   console.log(`vipsthumbnail: ${small} + ${large} ms; ratio ${(own / vips).toFixed(2)}`);
 }
 
-/** @param {string} dir @param {string[]} flags @param {boolean} derives */
-async function startPod(dir, flags, derives) {
-  const env = { ...process.env, RHIZOME_DERIVE: String(derives) };
-  const child = spawn(program, ['run', '--no-lan', '--dir', dir, ...flags], { stdio: 'ignore', env });
-  const exited = once(child, 'exit');
-  /** @type {(method: string, body?: object) => Promise<any>} */
-  const ask = async (method, body = {}) => {
-    const [socketPath, headers] = [join(dir, 'run/rhizome.sock'), { 'content-type': 'application/json' }];
-    const sent = request({ socketPath, path: `/v1/${method}`, method: 'POST', headers });
-    const [response] = await once(sent.end(JSON.stringify(body)), 'response');
-    const { data, error } = JSON.parse(await text(response));
-    if (error) throw new Error(`${method}: ${error.message}`);
-    return data;
-  };
-  /** @param {string[]} words */
-  const run = (...words) => {
-    const output = execFileSync(program, [...words, '--json', '--no-start', '--dir', dir]);
-    return JSON.parse(String(output).trim().replace(/^[^]*\n/, '')).data;
-  };
-  await until(() => ask('status').then(Boolean, () => child.exitCode !== null));
-  return { ask, run, stop: () => (child.kill(), exited) };
-}
-
-async function freeAddress() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = /** @type {import('node:net').AddressInfo} */ (server.address());
-  await once(server.close(), 'close');
-  return `127.0.0.1:${port}`;
-}
-
 /**
  * The seconds until the host has every photo, and with `finishes` until each has its results.
  * @param {boolean} derives @param {boolean} finishes
  */
 async function firstSync(derives, finishes) {
   const dir = mkdtempSync(join(root, 'pods-'));
-  const host = await startPod(join(dir, 'host'), ['--host', '--listen', await freeAddress()], derives);
-  const pod = await startPod(join(dir, 'pod'), [], derives);
+  const env = { ...process.env, RHIZOME_DERIVE: String(derives) };
+  const host = new Pod(program, join(dir, 'host'), ['--host', '--listen', await freeAddress()], env);
+  const pod = new Pod(program, join(dir, 'pod'), [], env);
   try {
-    pod.run('init', '--name', 'Ana');
-    pod.run('peer', 'add', host.run('admin', 'invite', 'create', '--for', 'Ana', '--quota', '1000GiB').url);
+    await Promise.all([host.ready(), pod.ready()]);
+    await pod.run('init', '--name', 'Ana');
+    const { url } = await host.run('admin', 'invite', 'create', '--for', 'Ana', '--quota', '1000GiB');
+    await pod.run('peer', 'add', url);
     const started = performance.now();
     const seconds = () => (performance.now() - started) / 1000;
-    pod.run('folder', 'add', library);
-    pod.run('folder', 'wait');
-    await until(async () => {
-      const [{ peers, outgoing }] = (await pod.ask('pod.backlog')).replicas;
+    await pod.run('folder', 'add', library);
+    await pod.run('folder', 'wait');
+    await until('the upload', async () => {
+      const [{ peers, outgoing }] = (await pod.call('pod.backlog')).replicas;
       return peers.length > 0 && outgoing === 0;
     });
     const synced = seconds();
     if (finishes) {
-      const collection = `folders/${(await pod.ask('files.folders')).folders[0].id}/packs`;
-      await until(async () => {
+      const collection = `folders/${(await pod.call('files.folders')).folders[0].id}/packs`;
+      await until('the results', async () => {
         /** @type {{ documents: { fields: { count: number } }[] }} */
-        const { documents } = await pod.ask('data.query', { app: 'org.rhizome.files', collection });
+        const { documents } = await pod.call('data.query', { app: 'org.rhizome.files', collection });
         return documents.reduce((sum, { fields }) => sum + fields.count, 0) >= photos;
       });
       console.log(`all results after ${seconds().toFixed(1)} s`);
