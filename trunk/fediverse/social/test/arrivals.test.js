@@ -11,7 +11,7 @@ import { isolate } from './support/namespace.js';
 
 const skip = await isolate();
 
-/** The bounds in docs/guide/social-host.md. */
+/** The bounds in docs/format/social.md. */
 const [ANCESTORS, REPLIES, PAGES, REQUESTS] = [20, 100, 10, 300];
 
 test('what arrives from other servers', { skip }, async (t) => {

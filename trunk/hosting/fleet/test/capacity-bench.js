@@ -1,4 +1,4 @@
-// Measures what a tenant's files cost a host on a bucket, at two sizes, for docs/guide/scale-out.md.
+// Measures what a tenant's files cost a host on a bucket, for docs/decision/hosting.md.
 // Usage: node capacity-bench.js FILES BYTES_PER_FILE. The second size has ten times as many files.
 
 import { readFileSync, readdirSync, statSync } from 'node:fs';
