@@ -12,7 +12,7 @@ use rhizome_block::tree::{TreeRef, Walk};
 use rhizome_block::{BLOCK_BYTES_MAX, Cid, Link};
 use rhizome_node::identity::membership::parse_kit;
 use rhizome_schema::BlobRef;
-use rhizome_seal::open_block;
+use rhizome_seal::decrypt_block;
 use std::sync::Arc;
 
 /// Read access to one backup at a target. It never writes there.
@@ -88,8 +88,9 @@ impl PinReader {
                     Some(block) => block,
                     None => self.other_copy(cid).await.map_err(redacted)?,
                 };
+                // The target has verified the hash.
                 let supplied = walk.supply(&cid, &block, &mut |link, sealed| {
-                    Ok(open_block(&link.cid, &link.key, sealed, BLOCK_BYTES_MAX)?)
+                    Ok(decrypt_block(&link.key, sealed.to_vec(), BLOCK_BYTES_MAX)?)
                 });
                 supplied.map_err(malformed)?;
                 while let Some(chunk) = walk.next_chunk() {

@@ -1,6 +1,9 @@
 //! Writes the files of synced folders as plain files, for `export`, `folder restore --to` and
 //! `pin extract`.
 
+mod read_ahead;
+
+use self::read_ahead::ReadAhead;
 use super::target::{Renamed, Target, unwritten};
 use super::{Exported, Observer, Stage, fields};
 use crate::platform::{make_executable, make_link};
@@ -280,10 +283,12 @@ impl<'a> Copier<'a> {
         observer: &dyn Observer,
     ) -> Result<Copied, ApiError> {
         let (progress, mut copied) = (observer.begin(Stage::Files), Copied::default());
-        for (done, source) in (0..).zip(sources) {
+        let mut contents = ReadAhead::new(contents);
+        for (done, source) in sources.iter().enumerate() {
+            contents.prepare(&sources[done..]).await;
             let (total, before) = (Some(sources.len() as u64), copied.bytes);
-            let advance = |bytes| progress.set(done, total, before.saturating_add(bytes));
-            match self.write_one(contents, source, prefix, advance).await {
+            let advance = |bytes| progress.set(done as u64, total, before.saturating_add(bytes));
+            match self.write_one(&mut contents, source, prefix, advance).await {
                 Ok(()) => copied.add(&source.entry),
                 Err(error) if is_fatal(&error) => return Err(error),
                 Err(error) => {
@@ -312,7 +317,7 @@ impl<'a> Copier<'a> {
 
     async fn write_one(
         &mut self,
-        contents: &impl Contents,
+        contents: &mut ReadAhead<'_, impl Contents>,
         Source { entry, text, is_private }: &Source,
         prefix: &str,
         advance: impl Fn(u64) + Sync,
@@ -386,7 +391,7 @@ fn is_fatal(error: &ApiError) -> bool {
 
 /// Reads a version's contents into `file`, and checks their hash.
 async fn download(
-    contents: &impl Contents,
+    contents: &mut ReadAhead<'_, impl Contents>,
     entry: &Entry,
     file: &mut File,
     advance: impl Fn(u64) + Sync,
