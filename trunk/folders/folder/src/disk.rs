@@ -350,8 +350,27 @@ pub struct Expected {
     pub stamp: Stamp,
     /// The version that it holds.
     pub version: VersionId,
-    /// The current time, in Unix milliseconds.
+    /// The current time, in Unix milliseconds, and a flag in bit 62. The disk only stores it.
     pub at_ms: u64,
+}
+
+impl Expected {
+    const STRANDED: u64 = 1 << 62;
+
+    /// When the file was displaced, in Unix milliseconds.
+    #[must_use]
+    pub const fn time_ms(&self) -> u64 {
+        self.at_ms & !Self::STRANDED
+    }
+
+    /// Whether the file left the folder before the resolution that carries its contents arrived.
+    pub(crate) const fn is_stranded(&self) -> bool {
+        self.at_ms & Self::STRANDED != 0
+    }
+
+    pub(crate) const fn stranded(self) -> Self {
+        Self { at_ms: self.at_ms | Self::STRANDED, ..self }
+    }
 }
 
 /// A replaced or removed file. It is kept because a program may still have it open for writing.

@@ -33,6 +33,7 @@ mod scope;
 mod state;
 mod store;
 mod tree;
+mod unwritten;
 
 pub use config::{Config, Limits};
 pub use disk::{

@@ -149,8 +149,13 @@ pub(crate) fn quiet_at_ms(found: Found, now_ms: u64, limits: &Limits) -> u64 {
 }
 
 /// When a write will be certain to change this stamp, if that is not so already.
+///
+/// Every write sets the status change time, so only that one is awaited for long. Otherwise a wait
+/// for one time could end with the other in reach, and start again.
 pub(crate) fn racy_until_ms(stamp: Stamp, now_ms: u64, limits: &Limits) -> Option<u64> {
-    let times = [stamp.mtime_ns, stamp.ctime_ns].map(to_ms).into_iter();
-    let latest_ms = times.filter(|at_ms| *at_ms <= now_ms + RETRY_MS_MAX).max()?;
+    let ctime_ms = to_ms(if stamp.ctime_ns == 0 { stamp.mtime_ns } else { stamp.ctime_ns });
+    let ctime_ms = Some(ctime_ms).filter(|at_ms| *at_ms <= now_ms + RETRY_MS_MAX)?;
+    let mtime_ms = Some(to_ms(stamp.mtime_ns)).filter(|at_ms| *at_ms <= now_ms + AHEAD_MS_MAX);
+    let latest_ms = ctime_ms.max(mtime_ms.unwrap_or(0));
     Some(latest_ms + limits.racy_ms).filter(|until_ms| *until_ms > now_ms)
 }

@@ -162,8 +162,16 @@ pub(crate) fn conflict_copy(loser: Version, now_ms: u64) -> Version {
 
 /// Makes a version current, with the id that every device derives for it.
 pub(crate) fn derived(version: Version, now_ms: u64) -> Version {
-    let id = VersionId::derived(version.file, &version.parents, &version.path, version.sha256);
-    Version { id, from_ms: now_ms, until_ms: UNTIL_MAX, ..version }
+    Version { id: derived_id(&version), from_ms: now_ms, until_ms: UNTIL_MAX, ..version }
+}
+
+/// Whether an engine made this version, instead of reading it from a file in the folder.
+pub(crate) fn is_derived(version: &Version) -> bool {
+    version.id == derived_id(version)
+}
+
+fn derived_id(version: &Version) -> VersionId {
+    VersionId::derived(version.file, &version.parents, &version.path, version.sha256)
 }
 
 /// `start` and its readable ancestors, nearest first, without going past those in `stop`.

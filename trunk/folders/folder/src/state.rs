@@ -17,6 +17,7 @@ use crate::report::{Pause, Reason, Report, Skipped};
 use crate::round::displaced::Watch;
 use crate::store::{Lookup, Store, StoreError, Update};
 use crate::tree::{below, covering};
+use crate::unwritten::Unwritten;
 use rhizome_files::{Kind, RelPath, Version, VersionId};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,6 +32,7 @@ pub(crate) struct State {
     pub unresolved: BTreeMap<VersionId, Wait>,
     /// The paths of those versions as of the last round, so that a report reads no page.
     pub unresolved_paths: BTreeMap<VersionId, RelPath>,
+    pub unwritten: Unwritten,
     pub displaced: BTreeMap<DisplacedId, Watch>,
     /// When to look at the displaced files.
     pub displaced_ms: u64,
@@ -70,6 +72,7 @@ impl State {
             moves: Moves::default(),
             unresolved: BTreeMap::new(),
             unresolved_paths: BTreeMap::new(),
+            unwritten: Unwritten::default(),
             displaced: BTreeMap::new(),
             displaced_ms: 0,
             scanned_ms: None,
@@ -231,6 +234,7 @@ impl State {
         }
         if self.trees.agreed.get(version.path.as_str()).is_none_or(|entry| !entry.has(&summary)) {
             self.queue.wake_around(&version.path);
+            self.unwritten.add(version);
         }
         self.trees.heads.insert(&version.path, summary, version.private);
     }
@@ -238,6 +242,7 @@ impl State {
     /// Records that a version is no longer current.
     pub fn forget(&mut self, id: VersionId) {
         if let Some((path, head)) = self.trees.heads.remove(id) {
+            self.unwritten.remove(id);
             self.queue.wake_around(&path);
             self.remember(&path, head);
         }

@@ -9,8 +9,10 @@ use crate::local::{Changed, Force, racy_until_ms};
 use crate::plan::Apply;
 use crate::report::{Pause, Reason};
 use crate::scope::{IGNORE_FILE, is_journal, is_open_database};
+use crate::state::State;
 use crate::store::Lookup;
-use rhizome_files::{FileId, Kind, RelPath};
+use crate::unwritten::Successors;
+use rhizome_files::{FileId, Kind, RelPath, VersionId};
 use std::collections::BTreeSet;
 
 impl Round<'_> {
@@ -159,12 +161,33 @@ impl Round<'_> {
         self.state.queue.wait(path, reason, self.now_ms, &self.config.limits);
     }
 
-    /// What [`Disk::place`](crate::Disk::place) or `remove` must find at `path`.
-    pub(super) fn expect(&mut self, path: &RelPath) -> Option<Expected> {
+    /// The unwritten resolutions, if a batch displaces a file at one of `paths`. They are taken
+    /// before the batch, because a power loss may undo any of its writes.
+    pub(super) fn successors<'a>(
+        &mut self,
+        mut paths: impl Iterator<Item = &'a RelPath>,
+    ) -> Result<Successors, Pause> {
+        let State { trees, unwritten, .. } = &mut *self.state;
+        if !paths.any(|path| trees.agreed.get(path.as_str()).is_some()) {
+            return Ok(Successors::default());
+        }
+        Ok(unwritten.successors(trees, self.config, self.store)?)
+    }
+
+    /// What [`Disk::place`](crate::Disk::place) or `remove` must find at `path`. `replacement` is
+    /// the version that takes the path in the same step.
+    pub(super) fn expect(
+        &mut self,
+        path: &RelPath,
+        replacement: Option<VersionId>,
+        successors: &Successors,
+    ) -> Option<Expected> {
         let entry = self.state.trees.agreed.get(path.as_str())?;
         let check_ms = self.now_ms + self.config.limits.racy_ms;
         self.state.displaced_ms = self.state.displaced_ms.min(check_ms);
-        Some(Expected { stamp: entry.stamp, version: entry.version.id, at_ms: self.now_ms })
+        let version = entry.version.id;
+        let expected = Expected { stamp: entry.stamp, version, at_ms: self.now_ms };
+        Some(if successors.awaits(version, replacement) { expected.stranded() } else { expected })
     }
 
     /// Records a file or directory that this round put on the disk.
@@ -245,6 +268,7 @@ impl Round<'_> {
         if intents.is_empty() && directories.is_empty() {
             return Ok(());
         }
+        let successors = self.successors(intents.iter().map(|intent| &intent.path))?;
         self.disk.flush()?;
         self.intend(&intents, directories.iter().map(|(path, _)| path.clone()).collect())?;
         for (path, head) in directories {
@@ -254,7 +278,7 @@ impl Round<'_> {
             }
         }
         for intent in intents {
-            if let Err(failure) = self.place(&intent) {
+            if let Err(failure) = self.place(&intent, &successors) {
                 self.put_off(&intent.path, failure)?;
             }
         }
@@ -284,12 +308,13 @@ impl Round<'_> {
         Ok(Intent { path: path.clone(), entry, step: Step::Write(id) })
     }
 
-    fn place(&mut self, Intent { path, entry, step }: &Intent) -> Result<(), Failure> {
+    fn place(&mut self, intent: &Intent, successors: &Successors) -> Result<(), Failure> {
+        let Intent { path, entry, step } = intent;
         let Step::Write(id) = step else { unreachable!("only writes are staged") };
         if is_open_database(self.disk, path) {
             return Err(Failure::Skip(Reason::DatabaseInUse));
         }
-        let replaces = self.expect(path);
+        let replaces = self.expect(path, Some(entry.version.id), successors);
         let found = self.disk.place(*id, path, replaces).map_err(write_failure)?;
         // Any later write moves the modification time away from the one that was set.
         let modified = Stamp { ctime_ns: 0, ..found.stamp };

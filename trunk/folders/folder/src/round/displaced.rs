@@ -1,5 +1,6 @@
 //! Watches replaced and removed files. A program that had one open may still write to it, and such
-//! a write becomes a version.
+//! a write becomes a version. A file that may be the last copy of an edit is saved again if its
+//! version vanishes.
 
 use super::Round;
 use crate::config::MINUTE_MS;
@@ -8,7 +9,9 @@ use crate::disk::{Displaced, Source, Stamp};
 use crate::local::quiet_at_ms;
 use crate::report::{Pause, Reason};
 use crate::resolve::derived;
+use crate::state::State;
 use crate::store::{Change, Lookup};
+use crate::unwritten::Successors;
 use rhizome_files::{FileId, Version, VersionId};
 
 /// The most files that a round deletes. That takes milliseconds each on some disks.
@@ -33,16 +36,23 @@ impl Round<'_> {
         let (mut next_ms, mut discarded) = (u64::MAX, 0);
         let files = self.disk.displaced()?;
         let hold_ms = self.hold_ms(&files);
+        let State { trees, unwritten, .. } = &mut *self.state;
+        // On a full disk, a successor may be waiting for the space.
+        let has_space = hold_ms == self.config.limits.displaced_ms;
+        let successors = match has_space && files.iter().any(may_be_last_copy) {
+            true => unwritten.successors(trees, self.config, self.store)?,
+            false => Successors::default(),
+        };
         for file in files {
             let (version, stamp) = (file.expected.version, file.expected.stamp);
             let saved = known.remove(&file.id);
             let mut watch =
-                saved.unwrap_or(Watch { version, stamp, since_ms: file.expected.at_ms });
+                saved.unwrap_or(Watch { version, stamp, since_ms: file.expected.time_ms() });
             let is_over = discarded >= DISCARDS_MAX || self.observer.is_cancelled();
             let result = if is_over {
                 Err(Failure::Cancelled)
             } else {
-                self.watch(&file, &mut watch, hold_ms)
+                self.watch(&file, &mut watch, hold_ms, &successors)
             };
             let check_ms = match result {
                 Ok(Some(check_ms)) => check_ms,
@@ -55,7 +65,7 @@ impl Round<'_> {
                 Err(_) => self.now_ms + MINUTE_MS,
             };
             next_ms = next_ms.min(check_ms);
-            if watch.stamp != stamp {
+            if (watch.version, watch.stamp) != (version, stamp) {
                 self.state.displaced.insert(file.id, watch);
             }
         }
@@ -81,6 +91,7 @@ impl Round<'_> {
         file: &Displaced,
         watch: &mut Watch,
         hold_ms: u64,
+        successors: &Successors,
     ) -> Result<Option<u64>, Failure> {
         let (limits, stamp) = (&self.config.limits, file.found.stamp);
         if (stamp.size, stamp.mtime_ns) != (watch.stamp.size, watch.stamp.mtime_ns) {
@@ -91,6 +102,12 @@ impl Round<'_> {
             }
             let version = self.save_displaced(file, watch.version)?;
             *watch = Watch { version, stamp, since_ms: self.now_ms };
+        } else if may_be_last_copy(file)
+            && self.config.saves()
+            && self.store.lookup(watch.version)? == Lookup::Missing
+        {
+            watch.version = self.save_displaced(file, file.expected.version)?;
+            watch.since_ms = self.now_ms;
         }
         let until_ms = watch.since_ms.saturating_add(hold_ms);
         if self.now_ms < until_ms {
@@ -109,6 +126,12 @@ impl Round<'_> {
         let until_ms = watch.since_ms.saturating_add(self.config.retention_ms);
         if !is_in_history && self.now_ms < until_ms {
             return Ok(Some(until_ms));
+        }
+        if may_be_last_copy(file)
+            && successors.awaits(watch.version, None)
+            && self.now_ms < until_ms
+        {
+            return Ok(Some(self.now_ms + MINUTE_MS));
         }
         self.disk.discard(file.id).map_err(|_| Failure::Changed)?;
         // If a power loss brought back a changed file, it would be saved again.
@@ -173,4 +196,11 @@ impl Round<'_> {
         }
         Ok(id)
     }
+}
+
+/// Whether the file may have contents that are in no synced directory.
+fn may_be_last_copy(Displaced { expected, found, .. }: &Displaced) -> bool {
+    expected.is_stranded()
+        || (found.stamp.size, found.stamp.mtime_ns)
+            != (expected.stamp.size, expected.stamp.mtime_ns)
 }

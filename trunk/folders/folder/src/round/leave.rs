@@ -9,6 +9,7 @@ use crate::heads::Summary;
 use crate::local::{Changed, Force};
 use crate::plan::Apply;
 use crate::report::{Pause, Reason};
+use crate::unwritten::Successors;
 use rhizome_files::RelPath;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,6 +42,7 @@ impl Round<'_> {
         if renames.is_empty() && removals.is_empty() {
             return Ok(());
         }
+        let successors = self.successors(removals.iter())?;
         // A removal that was not recorded would look like the user's deletion.
         let removal = |path: &RelPath| {
             let entry = self.state.trees.agreed.get(path.as_str())?;
@@ -52,7 +54,7 @@ impl Round<'_> {
             self.rename(intent)?;
         }
         for path in removals {
-            if let Err(failure) = self.remove(&path) {
+            if let Err(failure) = self.remove(&path, &successors) {
                 self.put_off(&path, failure)?;
             }
         }
@@ -196,14 +198,14 @@ impl Round<'_> {
         }
     }
 
-    fn remove(&mut self, path: &RelPath) -> Result<(), Failure> {
+    fn remove(&mut self, path: &RelPath, successors: &Successors) -> Result<(), Failure> {
         if self.observer.is_cancelled() {
             return Err(Failure::Cancelled);
         }
         let entry = self.state.trees.agreed.get(path.as_str());
         if entry.is_some_and(|entry| entry.version.is_directory()) {
             self.disk.remove_directory(path).map_err(write_failure)?;
-        } else if let Some(expected) = self.expect(path) {
+        } else if let Some(expected) = self.expect(path, None, successors) {
             self.disk.remove(path, expected).map_err(write_failure)?;
         }
         self.left(path);

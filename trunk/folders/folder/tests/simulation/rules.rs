@@ -9,6 +9,7 @@ mod joins;
 mod modes;
 mod moves;
 mod recovery;
+mod rollbacks;
 
 use crate::network::{HOST, Write};
 use crate::oracle::{Line, contents, lines};

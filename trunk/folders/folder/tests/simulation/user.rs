@@ -261,7 +261,8 @@ impl User<'_> {
         let (now_ms, window_ms) = (self.now_ms, self.world.plan.limits.displaced_ms as i64 / 2);
         let displaced = &self.world.devices[self.device].volume.files().displaced;
         let recent = displaced.iter().filter(|(_, (_, expected, node))| {
-            node.kind == Kind::File && (0..window_ms).contains(&(now_ms - expected.at_ms as i64))
+            node.kind == Kind::File
+                && (0..window_ms).contains(&(now_ms - expected.time_ms() as i64))
         });
         let id = *self.world.rng.pick(recent).filter(|_| self.world.turn.is_none())?.0;
         let line = contents(&[self.world.oracle.new_line()], false);

@@ -90,6 +90,24 @@ fn a_file_gets_six_versions_a_minute_and_its_last_state_arrives() {
 }
 
 #[test]
+fn two_timestamps_in_the_future_delay_the_second_reading_only_once() {
+    for (mtime_s, ctime_s) in [(590, 900), (900, 590)] {
+        let mut rig = Rig::with(["a"]);
+        let now_ms = rig.world.borrow().now_ms as i64;
+        rig.tamper(LAPTOP, "a", |node| {
+            (node.mtime_ms, node.ctime_ms) = (now_ms + mtime_s * 1000, now_ms + ctime_s * 1000);
+        });
+        rig.engine(LAPTOP).rescan();
+        let writes = [0, 600_000, 600_000].map(|ms| {
+            rig.pass(ms);
+            rig.run(LAPTOP);
+            rig.world.borrow().writes
+        });
+        assert_eq!(writes[1], writes[2], "mtime {mtime_s}, ctime {ctime_s}");
+    }
+}
+
+#[test]
 fn a_write_to_a_displaced_file_is_merged_and_the_file_goes_after_ten_minutes() {
     let mut rig = Rig::with(["a"]);
     rig.write(LAPTOP, "a", &[1, 2, 3]);

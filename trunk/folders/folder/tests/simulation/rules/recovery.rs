@@ -10,7 +10,7 @@ use rhizome_folder::Change;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// For each point at which `device` can crash after `before`: crashes there, then runs `after`.
-fn at_each_crash(device: usize, before: impl Fn() -> Rig, after: impl Fn(Rig)) {
+pub(super) fn at_each_crash(device: usize, before: impl Fn() -> Rig, after: impl Fn(Rig)) {
     for point in 1.. {
         let mut rig = before();
         let mut world = rig.world.borrow_mut();
