@@ -127,6 +127,8 @@ const OTHERS: &[(&str, &str)] = &[
     ("folder-list.md", "trunk/folders/syncing/fixtures/folders-v2.json"),
     ("folder-directory.md", "trunk/folders/directory/fixtures/id-v1.txt"),
     ("folder-directory.md", "trunk/folders/directory/fixtures/paths-v1.bin"),
+    ("folder-directory.md", "trunk/folders/directory/fixtures/displaced-v1.txt"),
+    ("folder-directory.md", "trunk/folders/directory/fixtures/displaced-v2.txt"),
     ("frame.md", "root/net/fixtures/frames-v1.bin"),
     ("photos.md", "trunk/interop/takeout/fixtures/photos-v1.jsonl"),
     ("host-backup.md", "trunk/hosting/admin/fixtures/host-backup-v1.json"),

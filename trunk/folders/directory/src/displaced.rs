@@ -145,7 +145,8 @@ impl DisplacedFiles {
 
 impl Record {
     pub(crate) fn name(&self) -> OsString {
-        let Expected { stamp, version, at_ms } = self.expected;
+        let Expected { stamp, version, .. } = self.expected;
+        let (format, at_ms) = (1 + u8::from(self.expected.is_stranded()), self.expected.time_ms());
         let intent = match self.intent {
             Intent::Remove => "d".to_owned(),
             Intent::Exchange(stage, inode) => format!("x-{:x}-{inode:x}", stage.0),
@@ -153,13 +154,15 @@ impl Record {
             Intent::Rename => "r".to_owned(),
         };
         let (id, size, mtime_ns) = (self.id.0, stamp.size, stamp.mtime_ns.cast_unsigned());
-        format!("1-{id:x}-{version}-{size:x}-{mtime_ns:x}-{at_ms:x}-{intent}").into()
+        format!("{format}-{id:x}-{version}-{size:x}-{mtime_ns:x}-{at_ms:x}-{intent}").into()
     }
 
     fn parse(name: &str, paths: &HashMap<DisplacedId, RelPath>) -> Option<Self> {
         let hex = |text: &str| u64::from_str_radix(text, 16).ok();
         let fields: Vec<_> = name.split('-').collect();
-        let ["1", id, version, size, mtime_ns, at_ms, intent @ ..] = fields.as_slice() else {
+        let [format @ ("1" | "2"), id, version, size, mtime_ns, at_ms, intent @ ..] =
+            fields.as_slice()
+        else {
             return None;
         };
         let intent = match intent {
@@ -172,6 +175,7 @@ impl Record {
         let (size, mtime_ns) = (hex(size)?, hex(mtime_ns)?.cast_signed());
         let stamp = Stamp { size, mtime_ns, ..Stamp::default() };
         let expected = Expected { stamp, version: version.parse().ok()?, at_ms: hex(at_ms)? };
+        let expected = if *format == "2" { expected.stranded() } else { expected };
         let id = DisplacedId(hex(id)?);
         // A power failure can lose the end of the log.
         let lost = || RelPath::parse(&format!("recovered-{}", expected.version.short())).ok();

@@ -350,7 +350,7 @@ pub struct Expected {
     pub stamp: Stamp,
     /// The version that it holds.
     pub version: VersionId,
-    /// The current time, in Unix milliseconds, and a flag in bit 62. The disk only stores it.
+    /// The current time, in Unix milliseconds, with [`Self::is_stranded`] in bit 62.
     pub at_ms: u64,
 }
 
@@ -364,11 +364,14 @@ impl Expected {
     }
 
     /// Whether the file left the folder before the resolution that carries its contents arrived.
-    pub(crate) const fn is_stranded(&self) -> bool {
+    #[must_use]
+    pub const fn is_stranded(&self) -> bool {
         self.at_ms & Self::STRANDED != 0
     }
 
-    pub(crate) const fn stranded(self) -> Self {
+    /// The same with [`Self::is_stranded`] set.
+    #[must_use]
+    pub const fn stranded(self) -> Self {
         Self { at_ms: self.at_ms | Self::STRANDED, ..self }
     }
 }

@@ -78,3 +78,18 @@ fn a_displaced_file_outlives_a_torn_log() {
     crash.folder.write(".rhizome/displaced/paths", "\x002a 3 d");
     crash.check("old", true, &["recovered-cdcdcdcd: removed"]);
 }
+
+#[test]
+fn the_version_of_a_name_says_whether_the_file_is_stranded() {
+    let v1 = include_str!("../../fixtures/displaced-v1.txt");
+    let v2 = include_str!("../../fixtures/displaced-v2.txt");
+    for (name, is_stranded) in [(v1, false), (v2, true)] {
+        let (mut folder, path) = (Fixture::new(), format!(".rhizome/displaced/{}", name.trim()));
+        folder.write(&path, "old");
+        folder.restart();
+        let [file] = &folder.disk.displaced().unwrap()[..] else { panic!("{name} is not listed") };
+        assert_eq!((file.expected.is_stranded(), file.expected.time_ms()), (is_stranded, 1000));
+        folder.disk.discard(file.id).unwrap();
+        assert!(!folder.top.join(path).exists());
+    }
+}
