@@ -158,6 +158,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("run.md", "root/log/fixtures/run-v1.cbor"),
     ("search.md", "trunk/documents/doc/fixtures/search-v1.txt"),
     ("sealed-block.md", "root/seal/fixtures/sealed-block-v1.bin"),
+    ("shares.md", "trunk/folders/syncing/fixtures/shares-v1.json"),
     ("pack.md", "root/store/fixtures/pack-1.car"),
     ("store-folder.md", "root/store/fixtures/FORMAT-2"),
     ("segment.md", "root/store/fixtures/segment-1.car"),

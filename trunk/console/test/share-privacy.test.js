@@ -109,6 +109,7 @@ async function photos({ pod, tab }) {
   await share.sees('the location where they were taken');
   await share.audit('share-invited');
   await share.click('Share');
+  await tab.sees('Changes follow');
   await tab.click('All folders', /Shared · Family/);
   const people = await tab.openDialog('Share', 'Share folder');
   await people.sees('Invite for 1 person');
@@ -119,6 +120,7 @@ async function photos({ pod, tab }) {
   await stop.click('Stop sharing');
   await closed(tab);
   assert.deepEqual((await pod.run('space', 'show', 'Family')).invites, []);
+  assert.deepEqual((await pod.run('space', 'shares')).shares, []);
   await tab.click(/Shared · Family/);
   await tab.sees('No files here');
   await tab.click('All folders', /^No longer shared/);

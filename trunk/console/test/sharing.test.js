@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Tab, skip } from './browser.js';
@@ -37,7 +37,7 @@ test('a note is shared with a person who has only a phone', { skip: skip || skip
   const read = () => readFile(join(vault, 'Shopping.md'), 'utf8').catch(() => '');
   const fileHas = (text) => until(`the file has ${text}`, async () => (await read()).includes(text));
   const steps = [syncVault, tick, share, typeTogether, undoOwn, workOffline, restore, shareFolder, unshare];
-  await runSteps(t, [...steps, keepOffline], { host, ana, ben, fileHas });
+  await runSteps(t, [...steps, keepOffline], { host, ana, ben, vault, fileHas });
   assert.deepEqual([...ana.errors, ...ben.errors], []);
 });
 
@@ -63,6 +63,7 @@ async function tick({ ana, fileHas }) {
 async function share({ ana, ben }) {
   const form = await ana.openDialog('Share', 'Share Shopping');
   await form.sees('Shopping, with map.svg');
+  await form.sees('The file stays in your folder');
   await form.audit('share');
   await form.click('Share');
   await form.sees('opens in a phone’s browser');
@@ -77,12 +78,15 @@ async function share({ ana, ben }) {
   assert.equal(await ben.root.getByText('Diary').count(), 0);
   await ben.click(/^Shopping/);
   await seesPicture(ben, 0);
+  const listed = ana.root.getByRole('main').getByRole('link', { name: /^Shopping/ });
+  await until('Ana has the note once', async () => (await listed.count()) === 1);
 }
 
-async function typeTogether({ ana, ben }) {
+async function typeTogether({ ana, ben, fileHas }) {
   for (const tab of [ana, ben]) await tab.click('Edit');
   await Promise.all([typeAtEnd(ana, ' tea'), typeAtEnd(ben, ' rice')]);
   await Promise.all([typed(ana, 'rice'), typed(ben, 'tea')]);
+  for (const text of ['tea', 'rice']) await fileHas(text);
   for (const [tab, name] of [[ana, 'Ben'], [ben, 'Ana']]) {
     await tab.field('Text').locator(`.cm-peer[data-name=${name}]`).waitFor({ state: 'attached' });
   }
@@ -132,7 +136,7 @@ async function restore({ ana, ben }) {
   await ben.sees('“Shopping”');
 }
 
-async function shareFolder({ ana, ben }) {
+async function shareFolder({ ana, ben, vault }) {
   await ana.go('Files');
   for (const name of ['Vault', 'Receipts']) await open(ana, name);
   await ana.sees('scan.bin');
@@ -140,6 +144,8 @@ async function shareFolder({ ana, ben }) {
   await form.field('Share with').selectOption('Shopping (Ben)');
   await form.sees('This goes to Ben');
   await form.click('Share');
+  await ana.sees('Receipts is shared with Shopping');
+  await writeFile(join(vault, 'Receipts/later.txt'), 'later');
   await ben.go('Files');
   for (const name of ['Receipts', 'scan.bin']) await open(ben, name);
   assert.ok(VAULT['Receipts/scan.bin'].equals(await readFile(await ben.dialog('scan.bin').download('Download'))));
@@ -147,6 +153,7 @@ async function shareFolder({ ana, ben }) {
   await ana.go('Trash');
   await ana.click('Restore scan.bin');
   await ben.sees('scan.bin');
+  await ben.sees('later.txt');
 }
 
 async function unshare({ ana, ben, fileHas }) {

@@ -3,6 +3,7 @@
 mod binding;
 mod contact;
 mod rules;
+mod share;
 
 use crate::context::Context;
 use crate::format::{clean_line, read_span};
@@ -52,6 +53,8 @@ pub(crate) enum SpaceCommand {
     Show(Target),
     /// Create an invite link.
     Invite(InviteArgs),
+    #[command(flatten)]
+    Share(share::ShareCommand),
     /// Share a private document or collection with a space.
     Bind(binding::BindingArgs),
     /// Make a bound path private again, merging the space's changes.
@@ -207,6 +210,7 @@ impl SpaceCommand {
             Self::Contact(command) => command.method(),
             Self::Invite(InviteArgs { to: Some(_), .. }) => api::SpaceSend::NAME,
             Self::Invite(_) => api::SpaceInvite::NAME,
+            Self::Share(_) => share::ShareCommand::METHOD,
             Self::Bind(_) => api::SpaceBind::NAME,
             Self::Unbind { .. } => api::SpaceUnbind::NAME,
             Self::Bindings => api::SpaceBindings::NAME,
@@ -257,6 +261,7 @@ pub(super) async fn perform(command: SpaceCommand, context: &Context) -> Result<
         }
         C::Contact(command) => return contact::perform(command, context).await,
         C::Invite(args) => return invite(context, args).await,
+        C::Share(command) => return command.perform(context).await,
         C::Bind(args) => binding::bind(context, args).await?,
         C::Unbind { binding, no_merge } => binding::unbind(context, binding, no_merge).await?,
         C::Bindings => binding::list(context).await?,

@@ -5,6 +5,9 @@ import { hasCode } from '../model/error.js';
 import { baseName } from '../model/format.js';
 import type { Backend } from '../types.js';
 
+/** The folder in a space for files that are shared one at a time. */
+export const SINGLE_FILES = 'Shared files';
+
 export interface FileSelection {
   folder: string;
   /** The folder in the space. */
@@ -34,9 +37,9 @@ export async function selectFiles(backend: Backend, folder: string, path = '') {
       path: isFile ? baseName(path) : entry.path.slice(path ? path.length + 1 : 0),
     }));
   const files = all.filter((one) => one.entry.kind === 'file' && !/(^|\/)\./.test(one.path));
-  const target = isFile ? 'Shared files' : baseName(path) || (info?.name ?? folder);
+  const target = isFile ? SINGLE_FILES : baseName(path) || (info?.name ?? folder);
   const hasNotes = !isFile && Boolean(info?.notes);
-  return { folder, target, files, omitted: all.length - files.length, hasNotes };
+  return { folder: info?.id ?? folder, target, files, omitted: all.length - files.length, hasNotes };
 }
 
 /** Never replaces a file: different contents under a name in use get another name. */

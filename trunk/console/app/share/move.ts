@@ -38,8 +38,15 @@ export async function readFields({ backend }: Place, path: string): Promise<Fiel
 const isRecord = (path: string) => /^(contacts|events)\/[^/]+$/.test(path);
 
 /** Returns the path in `to`, which differs only if the original path is unsuitable there. */
-export async function moveDocument(from: Place, to: Place, path: string, keepOriginal = false) {
+export async function moveDocument(from: Place, to: Place, path: string) {
   const original = await readFields(from, path);
+  const target = await copyDocument(from, to, path, original);
+  await deleteMoved(from, to, path, original);
+  return target;
+}
+
+/** Creates a document with the fields that were read from `path`, and returns its path. */
+export async function copyDocument(from: Place, to: Place, path: string, original: Fields) {
   const fields = await copyAttachments(from, to, path, original);
   const isTaken = await findDocument(to.backend, { app: OWN_APP, path });
   // A space's vault would write no file for a note that names another vault.
@@ -47,7 +54,11 @@ export async function moveDocument(from: Place, to: Place, path: string, keepOri
   const isForeign = to.space && vaultOf({ path }) && (await folderOfNote(to.backend, fresh));
   const target = isTaken || isForeign ? fresh : path;
   await to.backend.call('data.batch', { ops: [{ op: 'create', path: target, fields }] });
-  if (keepOriginal) return target;
+  return target;
+}
+
+/** Deletes a document whose fields `to` has now, unless it was edited since they were read. */
+export async function deleteMoved(from: Place, to: Place, path: string, original: Fields) {
   if (JSON.stringify(await readFields(from, path)) !== JSON.stringify(original)) {
     const title = titleOf(original, 'Untitled');
     throw new Error(`“${title}” was edited while it was copied, so both versions were kept.`);
@@ -55,7 +66,6 @@ export async function moveDocument(from: Place, to: Place, path: string, keepOri
   const mark = { space: to.space?.id ?? null, member: from.space?.member ?? null, at: Date.now() };
   await from.backend.call('data.update', { path, fields: { [MOVED]: mark } });
   await from.backend.call('data.delete', { path });
-  return target;
 }
 
 /** Whether the user moved this document from `place` to one of `places`. */
@@ -70,7 +80,7 @@ export function wasMoved(deleted: Api['Deleted'], place: Place, places: Place[])
 }
 
 /** Each place encrypts with its own keys, so a reference works only where it was stored. */
-async function copyAttachments(from: Place, to: Place, path: string, fields: Fields) {
+export async function copyAttachments(from: Place, to: Place, path: string, fields: Fields) {
   const files = attachmentsOf(fields);
   if (files.length === 0) return fields;
   const contents = await readAttachments(from.backend, { app: OWN_APP, path }, files, files);

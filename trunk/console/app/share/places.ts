@@ -3,6 +3,7 @@
 import { OWN_APP } from '../model/documents.js';
 import { allowingStale, hasCopy, inSpace } from '../model/spaces.js';
 import type { Api, Backend, Ref, Space } from '../types.js';
+import { listShares } from './shares.ts';
 
 export interface Place {
   /** Absent for private data. */
@@ -10,7 +11,7 @@ export interface Place {
   /** Reads and writes this place. */
   backend: Backend;
   writable: boolean;
-  /** False for the private copy of a bound document, whose space lists the current version. */
+  /** False for the private copy of a bound document or shared note, which its space lists. */
   shows(path: string, app?: string): boolean;
 }
 
@@ -22,10 +23,14 @@ export const canWrite = (space: Space) =>
 
 /** The private place, then each space that this device can read. `warnings` names the others. */
 export async function listPlaces(backend: Backend) {
-  const { spaces, bindings } = await readSharing(backend);
+  const [{ spaces, bindings }, shares] = await Promise.all([readSharing(backend), listShares(backend)]);
   const readable = spaces.filter(hasCopy);
   const served = bindings.filter((binding) => readable.some(({ id }) => id === binding.space));
-  const places = [privatePlace(backend, served), ...readable.map((it) => spacePlace(backend, it))];
+  const merged = shares.flatMap(({ source, space, state }) => {
+    const isMerged = state !== 'stalled' && readable.some((it) => it.id === space && canWrite(it));
+    return source.kind === 'note' && isMerged ? [source.note] : [];
+  });
+  const places = [privatePlace(backend, served, new Set(merged)), ...readable.map((it) => spacePlace(backend, it))];
   const warnings = spaces
     .filter((space) => !hasCopy(space))
     .map(({ name }) => `Space ${name} is not available on this device.`);
@@ -71,10 +76,11 @@ async function readSharing(backend: Backend) {
   return { spaces, bindings };
 }
 
-const privatePlace = (backend: Backend, served: Api['Binding'][]): Place => ({
+const privatePlace = (backend: Backend, served: Api['Binding'][], notes = new Set<string>()): Place => ({
   backend: allowingStale(backend),
   writable: true,
-  shows: (path, app = OWN_APP) => !served.some((binding) => covers(binding, { app, path })),
+  shows: (path, app = OWN_APP) =>
+    !(app === OWN_APP && notes.has(path)) && !served.some((binding) => covers(binding, { app, path })),
 });
 
 const spacePlace = (backend: Backend, space: Space): Place => ({

@@ -1,12 +1,12 @@
 // The Share action of notes and files.
 
 import type { ComponentChildren } from 'preact';
-import { useRef, useState } from 'preact/hooks';
+import { useRef } from 'preact/hooks';
 import { Notice } from '../components/blocks.tsx';
 import { Button } from '../components/controls.tsx';
 import { openDialog } from '../components/dialog.tsx';
 import { OWN_APP } from '../model/documents.js';
-import { size } from '../model/format.js';
+import { baseName, size } from '../model/format.js';
 import { attachmentsOf, titleOf } from '../model/values.js';
 import { folderOfNote } from '../notes/vault.ts';
 import { unbind } from '../spaces/bindings.tsx';
@@ -19,6 +19,9 @@ import { moveDocument, readFields } from './move.ts';
 import { listText, otherReaders } from './people.ts';
 import { type Place, covers, placeOf } from './places.ts';
 import { ShareForm } from './share-form.tsx';
+import { ShareStatus } from './share-status.tsx';
+import { type Share, isOfCopy, isOfFiles, isOfNote, listShares, startShare } from './shares.ts';
+import { shareInPlace, withdrawNote } from './vault-note.ts';
 import { withdrawFiles } from './withdraw-files.tsx';
 
 interface Notes {
@@ -29,7 +32,7 @@ interface Notes {
   onMoved?(space: string | undefined, paths: string[]): void;
 }
 
-/** Moves private documents into a space. For shared ones, it manages the people. */
+/** Moves private documents into a space, or shares a vault's notes in place. Or manages people. */
 export async function shareNotes(context: Context, notes: Notes) {
   const [{ backend }, { title, paths }] = [context, notes];
   if (paths.length === 0) throw new Error(`${title} has nothing to share.`);
@@ -43,7 +46,8 @@ export async function shareNotes(context: Context, notes: Notes) {
       <Button onClick={() => stopSharing(context, notes, space, close)}>Stop sharing</Button>
     );
     const mayStop = space.role === 'owner' || (await findBinding(context, paths));
-    return showPeople(context, title, space, target, from.writable && mayStop ? stop : undefined);
+    const of = (share: Share) => paths.some((path) => isOfCopy(share, space.id, path));
+    return showPeople(context, { title, space, target, of }, from.writable && mayStop ? stop : undefined);
   }
   if (await findBinding(context, paths)) throw new Error(`Part of ${title} is already shared.`);
   const documents: Fields[] = [];
@@ -55,6 +59,7 @@ export async function shareNotes(context: Context, notes: Notes) {
   openDialog(context, `Share ${title}`, (close) => (
     <>
       <LinkOffer {...{ context, target, close }} />
+      <ShareStatus of={(share) => paths.some((path) => isOfNote(share, path))} />
       <ShareNotes {...{ notes, from, vault, hasPhotos, spaces, items, close }} />
     </>
   ));
@@ -88,22 +93,19 @@ interface NotesProps {
 
 function ShareNotes({ notes, from, vault, hasPhotos, ...form }: NotesProps) {
   const { title, paths, onMoved } = notes;
-  const [keepsCopy, setKeepsCopy] = useState(false);
   const moved = useRef<string[]>([]).current;
-  const send = async (to: Place, index: number) =>
-    moved.push(await moveDocument(from, to, paths[index], keepsCopy));
+  const send = async (to: Place, index: number) => {
+    const isInVault = await folderOfNote(from.backend, paths[index]);
+    moved.push(await (isInVault ? shareInPlace : moveDocument)(from, to, paths[index]));
+  };
   return (
     <ShareForm {...form} title={title} send={send} onSent={(to) => onMoved?.(to.space?.id, moved)}>
       {hasPhotos && <LocationNotice />}
       {vault && (
-        <Notice tone="warn">
-          A shared note stays in Notes, but its file leaves your folder “{vault}” until you stop
-          sharing.
-          {paths.length > 1 && ' If Files asks about these deletions, confirm them.'}
-          <label class="check">
-            <input type="checkbox" checked={keepsCopy} onChange={() => setKeepsCopy(!keepsCopy)} />
-            Keep a separate, private copy there
-          </label>
+        <Notice tone="plain">
+          The file stays in your folder “{vault}”. While your computer is online, edits to it reach
+          the others, and their edits change its text. If they delete the note, your file stays.
+          Files that you link in another editor later are not sent: attach them in Notes.
         </Notice>
       )}
     </ShareForm>
@@ -126,18 +128,25 @@ async function stopSharing(context: Context, notes: Notes, space: Space, close: 
   const question = { title: `Stop sharing ${title}?`, submit: 'Stop sharing', body };
   confirmAction(context, question, async () => {
     await revokeInvites(context, space.id);
-    for (const path of paths.slice(moved.length)) moved.push(await moveDocument(from, to, path));
+    const shares = await listShares(backend);
+    for (const path of paths.slice(moved.length)) {
+      const share = shares.find((it) => isOfCopy(it, space.id, path));
+      moved.push(await (share ? withdrawNote(from, to, share, path) : moveDocument(from, to, path)));
+    }
     finish(moved);
   });
 }
 
 type Actions = (close: () => void) => ComponentChildren;
 
-function showPeople(context: Context, title: string, space: Space, target?: LinkTarget, actions?: Actions) {
+type Shared = { title: string; space: Space; target?: LinkTarget; of?(share: Share): boolean };
+
+function showPeople(context: Context, { title, space, target, of }: Shared, actions?: Actions) {
   openDialog(context, `Share ${title}`, (close) => (
     <div class="stack">
       <LinkOffer {...{ context, target, close }} />
       <p>Shared with everyone in the space “{space.name}”.</p>
+      {of && <ShareStatus of={of} />}
       <Members id={space.id} />
       <div class="actions end">
         {actions?.(close)}
@@ -147,9 +156,12 @@ function showPeople(context: Context, title: string, space: Space, target?: Link
   ));
 }
 
+const FOLLOWS = ` While your computer is online, files that you add, change, rename or delete here
+  follow. What others add or change stays in the shared folder, and never alters your originals.`;
+
 type Files = { folder: string; path?: string; space?: string };
 
-/** Copies a private folder, directory or file into a space. For a shared one, manages people. */
+/** Shares a private folder, directory or file in place. For a shared one, manages people. */
 export async function shareFiles(context: Context, { folder, path, space: id }: Files) {
   const { backend, space, writable } = await placeOf(context.backend, id);
   const source = { kind: 'path', folder, path: path ?? '' } as const;
@@ -161,7 +173,7 @@ export async function shareFiles(context: Context, { folder, path, space: id }: 
       </Button>
     );
     const mayStop = writable && space.role === 'owner';
-    return showPeople(context, path || 'folder', space, link, mayStop ? stop : undefined);
+    return showPeople(context, { title: path || 'folder', space, target: link }, mayStop ? stop : undefined);
   }
   const selection = await selectFiles(backend, folder, path);
   const { target, files, omitted, hasNotes } = selection;
@@ -170,17 +182,26 @@ export async function shareFiles(context: Context, { folder, path, space: id }: 
   if (files.length === 0) throw new Error(`${target} has no files to share.`);
   const { spaces } = await backend.call('space.list', {});
   const items = files.map((file) => `${file.path} (${size(file.entry.bytes)})`);
+  const of = (share: Share) => isOfFiles(share, selection.folder, path ?? '');
+  // Only a pod can follow the originals, and a phone may have none.
+  const follows = backend.methods.has('folder.list');
   const send = async (to: Place, index: number) => {
-    if (index === 0) await to.backend.call('files.create', { name: target });
-    await copyFile(backend, to.backend, selection, files[index]);
+    const created = index === 0 && (await to.backend.call('files.create', { name: target }));
+    if (!follows) return copyFile(backend, to.backend, selection, files[index]);
+    if (!created || !to.space) return;
+    const source = { kind: 'files', folder: selection.folder, path: path ?? '', target: created.id } as const;
+    const share = { title: baseName(path ?? '') || target, space: to.space.id, source };
+    const isShared = (await listShares(backend)).some((it) => of(it) && it.space === share.space);
+    if (!isShared) await startShare(backend, share);
   };
   openDialog(context, `Share ${path || target}`, (close) => (
     <>
       <LinkOffer {...{ context, target: link, close }} />
+      <ShareStatus of={of} />
       <ShareForm title={target} {...{ spaces, items, send, close }}>
         <Notice tone="plain">
-          This makes a copy in the shared folder “{target}”, which you all see in Files. Later changes
-          to your originals stay private.
+          Your originals stay here. You all see a copy in Files, in the shared folder “{target}”.
+          {follows ? FOLLOWS : ' Later changes stay private. To send those too, share on a computer.'}
           {omitted > 0 && ' Hidden files and links are left out.'}
           {hasNotes && ' Share this folder’s notes from Notes.'}
         </Notice>

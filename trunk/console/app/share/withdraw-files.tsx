@@ -6,8 +6,9 @@ import { revokeInvites } from '../spaces/members.tsx';
 import type { Context, Space } from '../types.js';
 import { href } from '../ui/route.js';
 import { confirmAction } from './confirm.tsx';
-import { copyFile, selectFiles } from './copy-files.ts';
+import { SINGLE_FILES, copyFile, selectFiles } from './copy-files.ts';
 import { everyoneIn } from './people.ts';
+import { listShares, stopShares } from './shares.ts';
 
 /** The private folder for the copies. Files that members added or changed exist nowhere else. */
 const KEPT = 'No longer shared';
@@ -18,6 +19,7 @@ export async function withdrawFiles(context: Context, shared: Shared, onDone: ()
   const { space, folder, path } = shared;
   const backend = inSpace(context.backend, space.id);
   const { target, omitted } = await selectFiles(backend, folder, path);
+  const shares = await sharesInto(context, shared);
   let keepsCopy = true;
   const body = (
     <>
@@ -26,6 +28,9 @@ export async function withdrawFiles(context: Context, shared: Shared, onDone: ()
         to {space.name} stop working.
       </p>
       <p>Members, and anyone you invite later, can still find the files in Trash.</p>
+      {shares.map(({ path: key, title }) => (
+        <p key={key}>Your original “{title}” stays, and its changes are no longer shared.</p>
+      ))}
       <label class="check">
         <input type="checkbox" defaultChecked onChange={() => (keepsCopy = !keepsCopy)} />
         Keep a private copy in “{KEPT}”{omitted > 0 && ', without hidden files and links'}
@@ -34,6 +39,7 @@ export async function withdrawFiles(context: Context, shared: Shared, onDone: ()
   );
   const question = { title: `Stop sharing ${path ?? target}?`, submit: 'Stop sharing', body };
   confirmAction(context, question, async () => {
+    await stopShares(context.backend, shares);
     await revokeInvites(context, space.id);
     const entries = path ? [{ path }] : await listEntries({ backend, id: folder }, '');
     if (keepsCopy) await keepCopy(context, shared);
@@ -41,6 +47,16 @@ export async function withdrawFiles(context: Context, shared: Shared, onDone: ()
       await backend.call('files.delete', { folder, path: top, recursive: true });
     onDone();
     location.replace(href('files'));
+  });
+}
+
+/** The shares that would put files at this path again. */
+async function sharesInto({ backend }: Context, { space, folder, path }: Shared) {
+  const { folders } = await inSpace(backend, space.id).call('files.folders', {});
+  const isSingle = path && folders.some(({ id, name }) => id === folder && name === SINGLE_FILES);
+  return (await listShares(backend)).filter(({ source, ...share }) => {
+    const isInto = share.space === space.id && source.kind === 'files' && source.target === folder;
+    return isInto && (!isSingle || share.title === path);
   });
 }
 

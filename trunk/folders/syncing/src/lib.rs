@@ -18,6 +18,7 @@ mod notes;
 mod platform;
 mod restored;
 mod sent;
+mod shares;
 mod store;
 mod unsaved;
 mod worker;
@@ -40,6 +41,7 @@ pub fn register(features: &mut Features, options: &PodOptions) {
     features.add_holdings(kind, |node, it| Box::pin(holdings::list(node, it)));
     features.add_hook(Hook);
     deriving::register(features, options);
+    shares::register(features);
     add_methods! { features;
         plain FolderAdd => methods::add;
         bare FolderList => methods::list;

@@ -1,0 +1,216 @@
+//! The task that tends the shares of one identity. One pod is in charge of each share, and the
+//! others only watch for work that it leaves undone.
+
+use super::files::Copier;
+use super::record::{COLLECTION, Share, Source, State};
+use super::{Progress, note, stall};
+use crate::store::Condition;
+use futures_util::future::select_all;
+use rhizome_api::{ApiError, Problem};
+use rhizome_files::{APP, FileId};
+use rhizome_folder::Pause;
+use rhizome_node::identity::handle::Pulse;
+use rhizome_node::listeners::changes::Changes;
+use rhizome_node::{Identity, Node};
+use rhizome_sharing::restore::is_loaded_copy;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::{Notify, watch};
+use tokio::time::sleep;
+
+/// Lets a burst of changes end before the next pass.
+const SETTLE_PAUSE: Duration = Duration::from_millis(500);
+
+/// The longest time between two passes, and the shortest between two attempts after a failure.
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_secs(30);
+
+/// How soon a space that is not open yet is tried again.
+const OPENING_INTERVAL: Duration = Duration::from_secs(2);
+
+/// A pod takes charge once the same work has waited this long.
+const TAKEOVER_DELAY: Duration = Duration::from_secs(5 * 60);
+
+/// Runs until the identity closes.
+pub(super) async fn run(node: Node, identity: Arc<Identity>) {
+    let work = async {
+        let (wake, mut tended) = (Arc::new(Notify::new()), BTreeMap::<FileId, Tended>::new());
+        let collection = rhizome_request::collection(COLLECTION).expect("the name is valid");
+        let _records = Changes::open(&identity, APP, collection, Arc::clone(&wake));
+        loop {
+            let mut pass = Pass::new(&node, &identity);
+            let shares = Share::live(&identity);
+            let shares = shares.inspect_err(|error| tracing::warn!(%error, "cannot read shares"));
+            if shares.as_ref().is_ok_and(Vec::is_empty) {
+                tended.clear();
+                wake.notified().await;
+                continue;
+            }
+            let shares = shares.unwrap_or_default();
+            tended.retain(|id, _| shares.iter().any(|share| share.id == *id));
+            for share in &shares {
+                // Boxed, so that identities without shares do not carry the large future.
+                let turn = Box::pin(pass.tend(share, tended.entry(share.id).or_default()));
+                if let Err(error) = turn.await {
+                    tracing::warn!(%error, share = %share.id, "cannot update a share");
+                }
+            }
+            pass.wait().await;
+        }
+    };
+    let _: Result<(), _> = identity.handle.while_open(work).await;
+}
+
+/// What this pod remembers about one share between passes.
+#[derive(Default)]
+struct Tended {
+    copier: Option<Copier>,
+    /// The work that awaits the pod in charge, and since when.
+    awaited: Option<(String, Instant)>,
+    /// Since when the space has not opened.
+    unavailable: Option<Instant>,
+}
+
+enum Access {
+    Ready(Arc<Identity>),
+    /// A replica is catching up, so it would bring back what was deleted.
+    Later,
+    Ended(&'static str),
+}
+
+struct Pass<'a> {
+    node: &'a Node,
+    identity: &'a Arc<Identity>,
+    /// Of the replicas that it read.
+    pulses: Vec<watch::Receiver<Pulse>>,
+    /// The longest wait for the next pass.
+    interval: Duration,
+}
+
+impl<'a> Pass<'a> {
+    fn new(node: &'a Node, identity: &'a Arc<Identity>) -> Self {
+        let mut pass = Self { node, identity, pulses: Vec::new(), interval: RETRY_INTERVAL };
+        pass.watch(identity);
+        pass
+    }
+
+    fn watch(&mut self, replica: &Identity) {
+        let mut pulse = replica.handle.pulse();
+        pulse.mark_unchanged();
+        self.pulses.push(pulse);
+    }
+
+    async fn wait(mut self) {
+        if self.interval.is_zero() {
+            return tokio::task::yield_now().await;
+        }
+        tokio::select! {
+            _ = select_all(self.pulses.iter_mut().map(|it| Box::pin(it.changed()))) => {}
+            () = sleep(self.interval) => {}
+        }
+        sleep(SETTLE_PAUSE).await;
+    }
+
+    async fn tend(&mut self, share: &Share, tended: &mut Tended) -> Result<(), ApiError> {
+        let identity = self.identity;
+        if !is_current(identity).await || Condition::of(identity).await?.pause.is_some() {
+            return Ok(());
+        }
+        let device = identity.handle.look(|replica, _| replica.device()).await?.0;
+        if !share.is_claimed() {
+            return share.claim(identity, &device).await;
+        }
+        let is_in_charge = share.is_claimed_by(&device);
+        let progress = match self.access(share, tended).await {
+            Ok(Access::Ready(space)) => self.turn(share, &space, tended, is_in_charge).await,
+            Ok(Access::Ended(reason)) if is_in_charge => return share.stop(identity, reason).await,
+            Ok(Access::Ended(reason)) => Ok(Progress::Awaited(reason.to_owned())),
+            Ok(Access::Later) => return Ok(()),
+            Err(error) => Err(error),
+        };
+        let earlier = tended.awaited.take();
+        match progress {
+            Ok(Progress::Awaited(work)) => {
+                let since = earlier.filter(|it| it.0 == work).map_or_else(Instant::now, |it| it.1);
+                if since.elapsed() >= TAKEOVER_DELAY {
+                    return share.claim(identity, &device).await;
+                }
+                tended.awaited = Some((work, since));
+                Ok(())
+            }
+            _ if !is_in_charge => Ok(()),
+            Ok(Progress::Done) => share.report(identity, State::Active, None).await,
+            Ok(Progress::More) => {
+                self.interval = Duration::ZERO;
+                match share.state {
+                    State::Stalled => Ok(()),
+                    _ => share.report(identity, State::Copying, None).await,
+                }
+            }
+            Err(error) => share.report(identity, State::Stalled, Some(error.message)).await,
+        }
+    }
+
+    async fn access(&mut self, share: &Share, tended: &mut Tended) -> Result<Access, ApiError> {
+        match rhizome_sharing::check_listed(self.node, self.identity, &share.space) {
+            Err(error) if error.id == Problem::UNKNOWN_NAME.id => {
+                return Ok(Access::Ended("you left the space"));
+            }
+            listed => listed?,
+        }
+        let space = rhizome_sharing::open_now(self.node, self.identity, &share.space);
+        if space.is_err()
+            && tended.unavailable.get_or_insert_with(Instant::now).elapsed() < RETRY_INTERVAL
+        {
+            self.interval = self.interval.min(OPENING_INTERVAL);
+            return Ok(Access::Later);
+        }
+        let space = space?;
+        tended.unavailable = None;
+        self.watch(&space);
+        if is_loaded_copy(&space) && Condition::of(&space).await?.is_read_only {
+            return Err(stall("this device has only a backup of the space"));
+        }
+        let is_current = is_current(&space).await;
+        Ok(match Condition::of(&space).await? {
+            Condition { pause: Some(Pause::Removed), .. } => {
+                Access::Ended("you were removed from the space")
+            }
+            Condition { pause: Some(_), .. } => Access::Later,
+            _ if !is_current => Access::Later,
+            Condition { is_read_only: true, .. } => Access::Ended("you may only read the space"),
+            _ => Access::Ready(space),
+        })
+    }
+
+    async fn turn(
+        &self,
+        share: &Share,
+        space: &Arc<Identity>,
+        tended: &mut Tended,
+        is_in_charge: bool,
+    ) -> Result<Progress, ApiError> {
+        let identity = self.identity;
+        let progress = match &share.source {
+            Source::Files { folder, path, target } => {
+                let new = || Copier::new(identity, (*folder, path), *target);
+                let copier = tended.copier.get_or_insert_with(new);
+                copier.turn(share, [identity, space], is_in_charge).await?
+            }
+            Source::Note { note, copy } => {
+                note::turn(share, [(identity, note), (space, copy)], is_in_charge).await?
+            }
+        };
+        let ready = space.connections().ready_devices();
+        let is_full = space.full_hosts().iter().any(|(host, full)| *full && ready.contains(host));
+        match progress {
+            Progress::Done if is_full => Err(stall("the space's quota is used up")),
+            progress => Ok(progress),
+        }
+    }
+}
+
+async fn is_current(replica: &Identity) -> bool {
+    replica.connections().settled().await;
+    replica.handle.pulse().borrow().current
+}
