@@ -3,6 +3,7 @@
 use crate::membership::Membership;
 use crate::platform::{into_identity, platform};
 use rhizome_api::ApiError;
+use rhizome_api::space::SpaceState;
 use rhizome_handlers::space::Spaces;
 use rhizome_identity::IdentityId;
 use rhizome_node::{Caller, Identity, Node};
@@ -40,6 +41,20 @@ pub fn open_now(
 /// Fails if the space is unknown or was left.
 pub fn check_listed(node: &Node, identity: &Arc<Identity>, space: &str) -> Result<(), ApiError> {
     lookup(node, identity, space).map(drop)
+}
+
+/// Whether the member was removed from a space. A new role or key only removes their devices, which
+/// then enroll again. The caller must not hold the space's replica.
+///
+/// # Errors
+///
+/// Fails if the space is unknown or was left.
+pub async fn is_removed(
+    node: &Node,
+    identity: &Arc<Identity>,
+    space: &str,
+) -> Result<bool, ApiError> {
+    Ok(lookup(node, identity, space)?.describe().await?.state == SpaceState::Removed)
 }
 
 /// The id of the space with this name or id.

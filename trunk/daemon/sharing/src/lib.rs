@@ -34,7 +34,7 @@ mod stranded;
 mod takeover;
 mod unsent_copy;
 
-pub use access::{check_listed, enter, id_of, open_now};
+pub use access::{check_listed, enter, id_of, is_removed, open_now};
 pub use diagnosis::alarms;
 pub use holdings::list as holdings;
 pub use hosting::host;

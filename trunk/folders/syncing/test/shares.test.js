@@ -151,4 +151,11 @@ async function loseAccess({ ana, ben }) {
   await spaceSettled(space, ana, ben);
   await run(ana, 'space role', space, 'Ben', 'reader');
   await eventually(states, [['ended', 'you may only read the space']]);
+  await run(ana, 'space role', space, 'Ben', 'writer');
+  await passes('Ben may write again', () => ben.ask('data.set', { space, path: 'a/b', fields: {} }));
+  const { id } = await run(ben, 'space share', space, mine);
+  const latest = async () => (await attempt(ben, 'space shares')).data.shares.find((it) => it.id === id);
+  await until('it is shared again', async () => (await latest()).state === 'active');
+  await run(ana, 'space remove', space, 'Ben');
+  await eventually(async () => (await latest()).problem, 'you were removed from the space');
 }

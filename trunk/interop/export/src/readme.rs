@@ -16,7 +16,7 @@ const NAME: &str = "README.md";
 
 const SPACES: &str = "
 Each space becomes a new one without members or write rules; skip its two commands if you can
-rejoin it.
+rejoin it. Files and notes that you shared with it stop updating until you share them again.
 Bound documents are also in the top-level `documents.jsonl`, and return as private documents.
 ";
 

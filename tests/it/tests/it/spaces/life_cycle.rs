@@ -41,6 +41,7 @@ impl Scene {
         )
         .unwrap();
         ROWS.iter().for_each(|row| row.plant(&scene));
+        rows::await_share(&scene).await;
         scene.ana.ordered_by(&["cloud"]).await;
         run(&scene.ana, "data settle");
         rows::evict(&scene).await;
@@ -66,7 +67,8 @@ impl Scene {
                 Outcome::Reported => assert!(report.contains(row.holding().1), "{cell}: {report}"),
                 Outcome::NotExported => {
                     let readme = std::fs::read_to_string(self.path("out/README.md")).unwrap();
-                    assert!(readme.contains("write rules"), "{cell}: {readme}");
+                    let named = if *row == Row::Share { "share them again" } else { "write rules" };
+                    assert!(readme.contains(named), "{cell}: {readme}");
                 }
                 Outcome::StaysDeleted => rows::assert_deleted(self),
             }

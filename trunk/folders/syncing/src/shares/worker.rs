@@ -174,7 +174,12 @@ impl<'a> Pass<'a> {
         let is_current = is_current(&space).await;
         Ok(match Condition::of(&space).await? {
             Condition { pause: Some(Pause::Removed), .. } => {
-                Access::Ended("you were removed from the space")
+                drop(space);
+                self.interval = self.interval.min(OPENING_INTERVAL);
+                match rhizome_sharing::is_removed(self.node, self.identity, &share.space).await? {
+                    true => Access::Ended("you were removed from the space"),
+                    false => Access::Later,
+                }
             }
             Condition { pause: Some(_), .. } => Access::Later,
             _ if !is_current => Access::Later,

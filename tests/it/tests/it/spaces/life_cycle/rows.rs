@@ -31,9 +31,11 @@ pub enum Row {
     Album,
     /// The same in a space, with the photo in the folder of [`Row::SpaceFile`].
     SpaceAlbum,
+    /// The record that shares the folder of [`Row::File`] with a space.
+    Share,
 }
 
-pub const ROWS: [Row; 18] = [
+pub const ROWS: [Row; 19] = [
     Row::Document,
     Row::Attachment,
     Row::Groupware,
@@ -51,6 +53,7 @@ pub const ROWS: [Row; 18] = [
     Row::SpaceFile,
     Row::Album,
     Row::SpaceAlbum,
+    Row::Share,
     Row::EvictedFile,
 ];
 
@@ -89,6 +92,7 @@ impl Row {
             Self::File => ("folder", "Papers"),
             Self::SpaceFile => ("folder", "Trip/Photos"),
             Self::EvictedFile => ("folder", "Archive"),
+            Self::Share => ("folder", "Trip/Papers"),
             Self::Album => ("photos", "Albums"),
         }
     }
@@ -109,7 +113,7 @@ impl Row {
             | (Self::Site, BackupRestore | PinRestore | ExportImport | HostLost) => {
                 Outcome::Reported
             }
-            (Self::WriteRules, ExportImport) => Outcome::NotExported,
+            (Self::WriteRules | Self::Share, ExportImport) => Outcome::NotExported,
             _ => Outcome::Survives,
         }
     }
@@ -152,6 +156,7 @@ impl Row {
             Self::SocialPost => format!(
                 "data set profile/me locked=true {SOCIAL}\ndata set posts/1 text=Hi v=new {SOCIAL}"
             ),
+            Self::Share => "space share Trip Papers".to_owned(),
             Self::File => sync("Papers", ""),
             Self::Album => takeout(scene, "Papers", ""),
             Self::SpaceAlbum => takeout(scene, "Photos", " --space Trip"),
@@ -225,6 +230,11 @@ impl Row {
                     .then_some(())
                     .ok_or(listed)
             }
+            // It is stalled while the space is only a backup, and the command then exits with 9.
+            Self::Share => {
+                let listed = super::events::transcript(&scene.ana, "space shares").1;
+                (listed.contains("Papers") && !listed.contains("ended")).then_some(()).ok_or(listed)
+            }
             // Fails unless the host has a published version.
             Self::Site => command("site history blog").map(drop),
         }
@@ -249,6 +259,7 @@ impl Row {
             | Self::File
             | Self::Album
             | Self::SpaceAlbum
+            | Self::Share
             | Self::EvictedFile
             | Self::SpaceFile => None,
         }
@@ -266,6 +277,11 @@ fn takeout(scene: &Scene, name: &str, flags: &str) -> String {
 
 fn film() -> Vec<u8> {
     crate::folders::cache::noise(1, 200_000)
+}
+
+/// Waits until the space has the files of [`Row::Share`].
+pub async fn await_share(scene: &Scene) {
+    eventually(&scene.ana, "space shares", |it| it["shares"][0]["state"] == "active").await;
 }
 
 /// Waits until the cache has dropped [`Row::EvictedFile`].
