@@ -41,7 +41,7 @@ test('files and notes are shared in place', async (t) => {
       assert.match(`${found.state}: ${found.problem}`, expected);
     });
   const world = { host, ana, second, ben, id, vault, trip, bens, shares, state };
-  await runSteps(t, [share, follow, aMissingSource, aNote, aFullQuota, stop, loseAccess], world);
+  await runSteps(t, [share, follow, anotherPodTakesOver, aMissingSource, aNote, aFullQuota, stop, loseAccess], world);
 });
 
 async function share({ ana, ben, trip, bens, shares, state }) {
@@ -80,6 +80,18 @@ async function follow({ ana, second, trip, bens }) {
   assert.deepEqual(texts(trip), { ...both, '.env': 'private', 'bens.txt': 'by Ana', 'unwanted.txt': '5' });
   rmSync(join(trip, 'bens.txt'));
   await eventually(() => texts(bens), { ...both, ...theirs });
+}
+
+/** Clearing the claim spares the five minutes that the second pod would wait. */
+async function anotherPodTakesOver({ ana, second, bens, shares }) {
+  const [before, [{ id }]] = [texts(bens), await shares()];
+  await settled(ana, second);
+  await ana.stop();
+  await second.ask('data.update', { app: 'org.rhizome.files', path: `shares/${id}`, fields: { claim: 0 } });
+  await second.ask('files.put', { folder: 'Vault', path: 'Trip/second.txt', data: btoa('6') });
+  await eventually(() => texts(bens), { ...before, 'second.txt': '6' });
+  await ana.start();
+  await settled(ana, second);
 }
 
 async function aMissingSource({ ana, ben, bens, state }) {
