@@ -18,6 +18,7 @@ async function listed(trash, filter = {}) {
   const answers = {
     'space.list': { spaces: [] },
     'space.bindings': { bindings: [] },
+    'data.ls': { documents: [] },
     'files.folders': { folders: [{ name: 'docs' }] },
     'files.trash': trash,
   };
