@@ -47,6 +47,9 @@ export const CLAIMS = {
   followed: { says: 'a link follows its directory', check: notLinked, isEventual: true },
   revoked: { says: 'a revoked link is not served', check: stillServed },
   withdrawn: { says: 'a pending revocation finishes', check: stillServed, isEventual: true },
+  shared: { says: "a space has the selection and its members' changes", check: notLinked, isEventual: true },
+  original: { says: 'sharing changes no private file', check: changed },
+  active: { says: 'a new share is active only once its files are copied', check: notCopied },
   private: { says: 'only its readers can read a write', check: leaked },
   recovers: { says: 'when faults stop, status turns green', check: notGreen, isEventual: true },
   advised: { says: 'following the hints ends them', check: stillAdvised, isEventual: true },
@@ -233,6 +236,11 @@ async function notLinked(_, { expected, served }) {
   const wanted = expected();
   const paths = [...new Set([...wanted.keys(), ...found.keys()])];
   return paths.filter((path) => !(found.has(path) && wanted.get(path)?.equals(found.get(path))));
+}
+
+/** `lacking` has the missing copies of each of the owner's computers. One must have them all. */
+function notCopied(_, { lacking }) {
+  return lacking.some((paths) => paths.length === 0) ? [] : lacking.flat();
 }
 
 async function stillServed(_, { status }) {

@@ -19,6 +19,7 @@ import { deleteFolder, renameFolder } from './lifecycle.js';
 import { shareByLink } from './links.js';
 import { receiveOnly, sendOnly, uploadOnly } from './modes.js';
 import { confirm, evict, handOver, nameSingleCopies, sync } from './reports.js';
+import { shareWithSpace } from './shares.js';
 import { draft, revert } from './versions.js';
 
 const FILE = ['pod', 'folder', 'file'];
@@ -62,6 +63,7 @@ export const STEPS = {
   pin: { weight: 1, args: ['pod'], run: (world, { pod }) => copy(world, pod, 'pin') },
   export: { weight: 1, args: ['pod'], run: (world, { pod }) => copy(world, pod, 'export') },
   link: { weight: 1, args: ['pod', 'folder', 'wait'], run: shareByLink },
+  share: { weight: 1, args: ['pod', 'wait'], run: shareWithSpace },
   leave: { weight: 1, args: [], run: leave },
   heal: { weight: 1, args: [], run: (world) => heal(world).then(() => 'green') },
 };
