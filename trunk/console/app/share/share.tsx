@@ -20,7 +20,7 @@ import { listText, otherReaders } from './people.ts';
 import { type Place, covers, placeOf } from './places.ts';
 import { ShareForm } from './share-form.tsx';
 import { ShareStatus } from './share-status.tsx';
-import { type Share, isOfCopy, isOfFiles, isOfNote, listShares, startShare } from './shares.ts';
+import { type Share, isOfCopy, isOfFiles, isOfNote, listShares, startShare, stopShares } from './shares.ts';
 import { shareInPlace, withdrawNote } from './vault-note.ts';
 import { withdrawFiles } from './withdraw-files.tsx';
 
@@ -191,8 +191,11 @@ export async function shareFiles(context: Context, { folder, path, space: id }: 
     if (!created || !to.space) return;
     const source = { kind: 'files', folder: selection.folder, path: path ?? '', target: created.id } as const;
     const share = { title: baseName(path ?? '') || target, space: to.space.id, source };
-    const isShared = (await listShares(backend)).some((it) => of(it) && it.space === share.space);
-    if (!isShared) await startShare(backend, share);
+    const earlier = (await listShares(backend)).filter((it) => of(it) && it.space === share.space);
+    // A stalled share may be pinned to an earlier directory of this name, or to a deleted folder.
+    if (earlier.some((it) => it.state !== 'stalled')) return;
+    await stopShares(backend, earlier);
+    await startShare(backend, share);
   };
   openDialog(context, `Share ${path || target}`, (close) => (
     <>

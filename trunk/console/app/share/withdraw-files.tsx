@@ -13,6 +13,9 @@ import { listShares, stopShares } from './shares.ts';
 /** The private folder for the copies. Files that members added or changed exist nowhere else. */
 const KEPT = 'No longer shared';
 
+/** What a pod adds to the name of a copy whose path is taken. */
+const BESIDE = / \(conflict original [0-9a-f]{8}\)/;
+
 type Shared = { space: Space; folder: string; path?: string };
 
 export async function withdrawFiles(context: Context, shared: Shared, onDone: () => void) {
@@ -52,11 +55,15 @@ export async function withdrawFiles(context: Context, shared: Shared, onDone: ()
 
 /** The shares that would put files at this path again. */
 async function sharesInto({ backend }: Context, { space, folder, path }: Shared) {
-  const { folders } = await inSpace(backend, space.id).call('files.folders', {});
+  const shared = inSpace(backend, space.id);
+  const { folders } = await shared.call('files.folders', {});
   const isSingle = path && folders.some(({ id, name }) => id === folder && name === SINGLE_FILES);
+  // The copy may have a conflict name, or one that a member gave it.
+  const history = isSingle ? await shared.call('files.history', { folder, path, limit: 10_000 }) : undefined;
+  const names = history?.entries.flatMap((it) => [it.path, it.path.replace(BESIDE, '')]);
   return (await listShares(backend)).filter(({ source, ...share }) => {
     const isInto = share.space === space.id && source.kind === 'files' && source.target === folder;
-    return isInto && (!isSingle || share.title === path);
+    return isInto && (!names || names.includes(share.title));
   });
 }
 

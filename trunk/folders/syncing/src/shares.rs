@@ -29,6 +29,15 @@ enum Progress {
     More,
     /// The pod in charge has work to do. The text changes when it makes progress.
     Awaited(String),
+    /// The share must end, for this reason.
+    Ended(&'static str),
+}
+
+impl Progress {
+    /// Only the pod in charge ends a share.
+    fn ended(reason: &'static str, is_in_charge: bool) -> Self {
+        if is_in_charge { Self::Ended(reason) } else { Self::Awaited(reason.to_owned()) }
+    }
 }
 
 pub(crate) fn register(features: &mut Features) {

@@ -41,7 +41,8 @@ test('files and notes are shared in place', async (t) => {
       assert.match(`${found.state}: ${found.problem}`, expected);
     });
   const world = { host, ana, second, ben, id, vault, trip, bens, shares, state };
-  await runSteps(t, [share, follow, anotherPodTakesOver, aMissingSource, aNote, aFullQuota, stop, loseAccess], world);
+  const ofFiles = [share, follow, anotherPodTakesOver, aMissingSource, sharedAgain, aLaterDirectory];
+  await runSteps(t, [...ofFiles, anUploadedDirectory, aSingleFile, aNote, aFullQuota, stop, loseAccess], world);
 });
 
 async function share({ ana, ben, trip, bens, shares, state }) {
@@ -104,6 +105,62 @@ async function aMissingSource({ ana, ben, bens, state }) {
   assert.deepEqual(texts(bens), before);
 }
 
+/** Sharing replaces a stalled share. The copies of a stopped one are updated, and never deleted. */
+async function sharedAgain({ ana, trip, bens }) {
+  const before = texts(bens);
+  await run(ana, 'folder wait Vault');
+  mkdirSync(trip, { recursive: true });
+  for (const name of ['x.txt', 'y.txt']) writeFileSync(join(trip, name), name);
+  await run(ana, 'folder wait Vault');
+  const { id } = await run(ana, 'space share', space, trip);
+  await eventually(() => texts(bens), { ...before, 'x.txt': 'x.txt', 'y.txt': 'y.txt' });
+  await run(ana, 'space unshare', id);
+  writeFileSync(join(trip, 'x.txt'), 'edited');
+  await run(ana, 'folder wait Vault');
+  await run(ana, 'space share', space, trip);
+  await eventually(() => texts(bens), { ...before, 'x.txt': 'edited', 'y.txt': 'y.txt' });
+  rmSync(join(trip, 'y.txt'));
+  await eventually(() => texts(bens), { ...before, 'x.txt': 'edited' });
+}
+
+/** The pod is stopped, so it never sees the path without a directory. */
+async function aLaterDirectory({ ana, ben, vault, trip, bens, state }) {
+  const before = texts(bens);
+  await ana.stop();
+  renameSync(trip, join(vault, 'Last year'));
+  mkdirSync(trip);
+  writeFileSync(join(trip, 'private.txt'), 'private');
+  await ana.start();
+  await state('Trip', /^stalled: the original is empty, or was moved/);
+  await spaceSettled(space, ana, ben);
+  await run(ben, 'folder wait Trip');
+  assert.deepEqual(texts(bens), before);
+}
+
+/** No pod has this folder on disk, so its directory has no version. */
+async function anUploadedDirectory({ ana, state }) {
+  const put = (path) => ana.ask('files.put', { folder: 'Uploads', path, data: btoa('1') });
+  await ana.ask('files.create', { name: 'Uploads' });
+  await put('Party/a.txt');
+  const { id } = await run(ana, 'space share', space, 'Uploads/Party');
+  await state('Party', /^active/);
+  await ana.ask('files.delete', { folder: 'Uploads', path: 'Party', recursive: true });
+  await state('Party', /^stalled/);
+  const { document } = await ana.ask('data.get', { app: 'org.rhizome.files', path: `shares/${id}` });
+  assert.equal(document.fields.pinned, id);
+}
+
+async function aSingleFile({ ana, vault, shares, state }) {
+  for (const name of ['.secret', 'one.txt']) writeFileSync(join(vault, name), name);
+  await run(ana, 'folder wait Vault');
+  await assert.rejects(ana.run('space', 'share', space, join(vault, '.secret')), { code: 2, stdout: /no hidden files/ });
+  const { id, source } = await run(ana, 'space share', space, join(vault, 'one.txt'));
+  await state('one.txt', /^active/);
+  renameSync(join(vault, 'one.txt'), join(vault, 'two.txt'));
+  await state('two.txt', /^active/);
+  assert.deepEqual((await shares()).find((it) => it.id === id).source, { ...source, path: 'two.txt' });
+}
+
 async function aNote({ ana, ben, id, vault, state }) {
   const [{ path, fields }] = (await ana.ask('data.ls', { collection: 'notes' })).documents;
   await ana.ask('data.set', { space, path, fields });
@@ -127,6 +184,8 @@ async function aNote({ ana, ben, id, vault, state }) {
   await ben.ask('data.delete', { space, path });
   await state('Soup', /^stalled: the shared note was deleted/);
   assert.equal(readFileSync(file, 'utf8'), '![[tax.png]]\nleeks\ncream\n');
+  appendFileSync(file, 'private\n');
+  await state('Soup', /^ended: the shared note was deleted/);
 }
 
 async function aFullQuota({ host, ana, ben, vault, state }) {
@@ -148,8 +207,9 @@ async function aFullQuota({ host, ana, ben, vault, state }) {
 }
 
 async function stop({ ana, shares }) {
-  for (const { id } of await shares()) await run(ana, 'space unshare', id.slice(0, 8));
-  assert.deepEqual(await shares(), []);
+  const running = async () => (await shares()).filter((it) => !it.stopped);
+  for (const { id } of await running()) await run(ana, 'space unshare', id.slice(0, 8));
+  assert.deepEqual((await shares()).map((it) => [it.title, it.state]), [['Soup', 'ended']]);
   assert.doesNotMatch(JSON.stringify(await ana.ask('status')), /the shared copy/);
 }
 

@@ -73,7 +73,7 @@ impl Location {
     }
 
     /// Lets the pod save changes that were just made on disk, and refreshes the status.
-    pub(super) async fn scanned(mut self, context: &Context) -> Result<Self, ApiError> {
+    pub(crate) async fn scanned(mut self, context: &Context) -> Result<Self, ApiError> {
         let answer = wait::quietly(&self, Some(SCAN_TIMEOUT), context).await?;
         if let Some(folder) = answer.and_then(|mut answer| answer.folders.pop()) {
             self.folder = folder;

@@ -14,6 +14,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+const NOTES: &str = "This does not share a vault's notes: share them from Notes in the console";
+
 /// The verbs for files and notes that are shared in place.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ShareCommand {
@@ -62,7 +64,8 @@ impl ShareCommand {
 }
 
 async fn share(context: &Context, space: String, path: &str) -> Result<(), ApiError> {
-    let Location { client, folder, path, .. } = Location::of(path, context).await?;
+    let at = Location::of(path, context).await?.scanned(context).await?;
+    let Location { client, folder, path, .. } = at;
     if folder.space.is_some() {
         let message = format!("cannot share {}: it is already in a space", folder.name);
         return Err(ApiError::new(Problem::USAGE, message));
@@ -71,7 +74,18 @@ async fn share(context: &Context, space: String, path: &str) -> Result<(), ApiEr
     let (mut title, mut is_file) = (folder.name, false);
     if let Some(name) = path.rsplit('/').next().filter(|name| !name.is_empty()) {
         let stat = StatRequest { folder: folder.id.clone(), path: path.clone(), ..<_>::default() };
-        is_file = client.call::<api::FilesStat>(&stat).await?.0.kind != Kind::Directory;
+        let kind = match client.call::<api::FilesStat>(&stat).await {
+            Err(error) if folder.notes && error.id == Problem::FILE_NOT_FOUND.id => {
+                let message = format!("{}. {NOTES}", error.message);
+                return Err(ApiError::new(Problem::FILE_NOT_FOUND, message).hint("rhizome open"));
+            }
+            found => found?.0.kind,
+        };
+        is_file = kind != Kind::Directory;
+        if is_file && (kind != Kind::File || name.starts_with('.')) {
+            let message = format!("cannot share {name}: a space syncs no hidden files or links");
+            return Err(ApiError::new(Problem::USAGE, message));
+        }
         name.clone_into(&mut title);
     }
     let name = if is_file { "Shared files".to_owned() } else { title.clone() };
@@ -80,8 +94,12 @@ async fn share(context: &Context, space: String, path: &str) -> Result<(), ApiEr
     let source = json!({"kind": "files", "folder": folder.id, "path": path, "target": target.id});
     let is_same = |it: &Share| !it.stopped && it.space == space.id && it.source == source;
     let id = match all(context).await?.into_iter().find(is_same) {
-        Some(existing) => existing.id,
-        None => {
+        Some(existing) if existing.problem.is_none() => existing.id,
+        stalled => {
+            // It may be pinned to an earlier file or directory of this name.
+            if let Some(stalled) = stalled {
+                stop(context, &stalled.id).await?;
+            }
             let id = FileId(rhizome_home::clock::random()).to_string();
             let fields = json!({"v": 1, "title": title, "space": space.id, "source": source});
             let set = json!({"app": APP, "path": format!("shares/{id}"), "fields": fields});
@@ -91,7 +109,8 @@ async fn share(context: &Context, space: String, path: &str) -> Result<(), ApiEr
     };
     let text = format!("The pod now copies {title} to {}/{}.", space.name, target.name);
     let data = json!({"id": id, "space": space.id, "source": source});
-    context.show_local("space.share", &data, &[], &(clean_line(&text) + "\n"));
+    let notes = if folder.notes && !is_file { format!("{NOTES}.\n") } else { String::new() };
+    context.show_local("space.share", &data, &[], &format!("{}\n{notes}", clean_line(&text)));
     context.next_steps(&[("rhizome space shares", "see whether it is up to date")]);
     Ok(())
 }
@@ -103,11 +122,15 @@ async fn unshare(context: &Context, prefix: &str) -> Result<(), ApiError> {
         let message = format!("`{prefix}` is not the start of exactly one running share's id");
         return Err(ApiError::new(Problem::UNKNOWN_NAME, message).hint("rhizome space shares"));
     };
-    let stop = json!({"app": APP, "path": format!("shares/{id}"), "fields": {"stopped": true}});
-    context.client().await?.call::<api::DataUpdate>(&request(stop)).await?;
+    stop(context, id).await?;
     let text = format!("Stopped updating {}. The members keep their copy.\n", clean_line(title));
     context.show_local("space.unshare", &json!({"id": id}), &[], &text);
     Ok(())
+}
+
+async fn stop(context: &Context, id: &str) -> Result<(), ApiError> {
+    let stop = json!({"app": APP, "path": format!("shares/{id}"), "fields": {"stopped": true}});
+    context.client().await?.call::<api::DataUpdate>(&request(stop)).await.map(drop)
 }
 
 /// Also lists the shares that a pod has ended, with the reason.

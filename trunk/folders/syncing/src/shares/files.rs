@@ -2,7 +2,7 @@
 //! version.
 
 use super::plan::{self, Original, Present, Step, mask};
-use super::record::Share;
+use super::record::{Share, State};
 use super::worker::RETRY_INTERVAL;
 use super::{Progress, stall};
 use crate::store::{Condition, PodStore};
@@ -14,7 +14,7 @@ use rhizome_home::blocking::{block_in_place, on_pool};
 use rhizome_home::clock;
 use rhizome_node::Identity;
 use rhizome_node::listeners::changes::Changes;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::runtime;
@@ -26,7 +26,8 @@ const TURN_BYTES_MAX: u64 = 32 << 20;
 /// Reading the versions takes at most one part in this many of the time.
 const PAUSE_FACTOR: u32 = 20;
 
-const GONE: &str = "the original is empty, or was moved or deleted; the shared files stay";
+const GONE: &str = "the original is empty, or was moved or deleted; the shared files stay. \
+    To continue, share it again";
 
 /// The identity, and the space.
 type Replicas<'a> = [&'a Arc<Identity>; 2];
@@ -34,7 +35,6 @@ type Replicas<'a> = [&'a Arc<Identity>; 2];
 /// The work of one share. It reads the versions again only after the private folder has changed.
 pub(super) struct Copier {
     folders: [FolderId; 2],
-    path: String,
     changes: Changes,
     is_changed: bool,
     queue: VecDeque<Step>,
@@ -46,10 +46,9 @@ pub(super) struct Copier {
 }
 
 impl Copier {
-    pub fn new(identity: &Identity, (folder, path): (FolderId, &str), target: FolderId) -> Self {
+    pub fn new(identity: &Identity, folder: FolderId, target: FolderId) -> Self {
         Self {
             folders: [folder, target],
-            path: path.to_owned(),
             changes: Changes::open(identity, APP, folder.versions(), Arc::default()),
             is_changed: true,
             queue: VecDeque::new(),
@@ -62,6 +61,7 @@ impl Copier {
     pub async fn turn(
         &mut self,
         share: &Share,
+        path: &str,
         replicas: Replicas<'_>,
         is_in_charge: bool,
     ) -> Result<Progress, ApiError> {
@@ -82,7 +82,7 @@ impl Copier {
             tokio::time::sleep_until(self.planned[1].min(self.planned[0] + RETRY_INTERVAL).into())
                 .await;
             let started = Instant::now();
-            self.failure = self.plan(share, replicas, is_in_charge).await.err();
+            self.failure = self.plan(share, path, replicas, is_in_charge).await.err();
             let now = Instant::now();
             (self.is_changed, self.planned) = (false, [now, now + (now - started) * PAUSE_FACTOR]);
         }
@@ -107,47 +107,49 @@ impl Copier {
     async fn plan(
         &mut self,
         share: &Share,
+        path: &str,
         [identity, space]: Replicas<'_>,
         is_in_charge: bool,
     ) -> Result<(), ApiError> {
         let source = Versions::new(&**identity, self.folders[0]);
         let target = Versions::new(&**space, self.folders[1]);
         let current = current(identity, source)?.ok_or_else(|| stall(GONE))?;
-        let mut root = parse_scope(&self.path)?;
-        if let Some(file) = share.pinned {
-            // File managers delete by moving to a directory like `.trash`.
-            let is_shown = |it: &&Version| !it.path.is_hidden() || Some(&it.path) == root.as_ref();
-            let found = current.iter().filter(is_shown).find(|it| it.file == file);
-            root = Some(found.ok_or_else(|| stall(GONE))?.path.clone());
-        } else if let Some(found) = current.iter().find(|it| Some(&it.path) == root.as_ref())
-            && is_in_charge
-        {
-            share.pin(identity, found.file).await?;
-        }
+        let root = root(share, path, &current, is_in_charge.then_some(identity)).await?;
+        let current_files = BTreeSet::from_iter(current.iter().map(|it| it.file));
         let selected = plan::select(current, root.as_ref());
+        let may_detach = is_in_charge && root.is_some();
         if selected.is_empty() {
+            // A directory without a version has no id that would tell it from a later one.
+            if may_detach && share.pinned.is_none() && share.state != State::Waiting {
+                share.detach(identity).await?;
+            }
             return Err(stall(GONE));
         }
         let present = self::current(space, target)?;
         let present = present.ok_or_else(|| stall("its folder in the space was deleted"))?;
+        let selected_files = BTreeSet::from_iter(selected.iter().map(|it| it.1.file));
         let original = |(path, version): (RelPath, Version)| {
             let is_delivered = target.get(mask(share.id, version.id))? != Stored::Absent;
-            Ok(Original { version, path, is_delivered })
+            Ok::<_, ApiError>(Original { version, path, is_delivered })
         };
-        let classify = |version: Version| {
-            let (is_outdated, original_file) = match source.get(mask(share.id, version.id))? {
-                Stored::Version(original) => (!original.is_current(), Some(original.file)),
-                Stored::Tombstone => (true, None),
-                Stored::Rejected(_) | Stored::Absent => (false, None),
-            };
-            Ok(Present { version, is_outdated, original_file })
-        };
-        self.queue = block_in_place(|| {
-            let originals = selected.into_iter().map(original).collect::<Result<_, ApiError>>()?;
-            let present: Result<Vec<_>, ApiError> = present.into_iter().map(classify).collect();
-            Ok::<_, ApiError>(plan::plan(share.id, originals, &present?).into())
-        })?;
-        Ok(())
+        let originals: Result<Vec<_>, _> =
+            block_in_place(|| selected.into_iter().map(original).collect());
+        let present: Result<Vec<_>, _> =
+            block_in_place(|| present.into_iter().map(|it| classify(share, source, it)).collect());
+        let (originals, mut present) = (originals?, present?);
+        let copied = Vec::from_iter(present.iter().filter_map(|it| it.original_file));
+        if root.is_some() && plan::is_replaced(&copied, &selected_files, &current_files) {
+            if may_detach {
+                share.detach(identity).await?;
+            }
+            return Err(stall(GONE));
+        }
+        let predecessors = share.predecessors(identity)?;
+        block_in_place(|| {
+            inherit(&predecessors, source, &originals, &mut present)?;
+            self.queue = plan::plan(share.id, originals, &present).into();
+            Ok(())
+        })
     }
 
     /// Performs the next steps. A file that fails does not hold back the others.
@@ -172,6 +174,62 @@ impl Copier {
         })
         .await
     }
+}
+
+/// The path of the shared directory or file now, or `None` for the whole folder. The pod in charge
+/// passes `recorder`, to pin the file and record its renames.
+async fn root(
+    share: &Share,
+    path: &str,
+    current: &[Version],
+    recorder: Option<&Arc<Identity>>,
+) -> Result<Option<RelPath>, ApiError> {
+    let Some(root) = parse_scope(path)? else { return Ok(None) };
+    let Some(file) = share.pinned else {
+        if let Some((identity, found)) = recorder.zip(current.iter().find(|it| it.path == root)) {
+            share.pin(identity, found.file).await?;
+        }
+        return Ok(Some(root));
+    };
+    // File managers delete by moving to a directory like `.trash`.
+    let is_shown = |it: &&Version| !it.path.is_hidden() || it.path == root;
+    let found = current.iter().filter(is_shown).find(|it| it.file == file);
+    let found = &found.ok_or_else(|| stall(GONE))?.path;
+    if let Some(identity) = recorder.filter(|_| *found != root) {
+        share.follow(identity, found).await?;
+    }
+    Ok(Some(found.clone()))
+}
+
+fn classify(share: &Share, source: Versions<'_>, version: Version) -> Result<Present, ApiError> {
+    let (is_outdated, original_file) = match source.get(mask(share.id, version.id))? {
+        Stored::Version(original) => (!original.is_current(), Some(original.file)),
+        Stored::Tombstone => (true, None),
+        Stored::Rejected(_) | Stored::Absent => (false, None),
+    };
+    Ok(Present { version, is_outdated, original_file })
+}
+
+/// Marks for replacement what stopped shares copied from the files that are due. Their other copies
+/// stay, like the files of members.
+fn inherit(
+    predecessors: &[FileId],
+    source: Versions<'_>,
+    originals: &[Original],
+    present: &mut [Present],
+) -> Result<(), ApiError> {
+    let due = originals.iter().filter(|it| !it.is_delivered).map(|it| it.version.file);
+    let due = BTreeSet::from_iter(due);
+    for copy in present.iter_mut().filter(|it| !due.is_empty() && it.original_file.is_none()) {
+        for earlier in predecessors {
+            if let Stored::Version(original) = source.get(mask(*earlier, copy.version.id))?
+                && due.contains(&original.file)
+            {
+                (copy.is_outdated, copy.original_file) = (true, Some(original.file));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// The current versions of a folder, unless it is deleted or missing.

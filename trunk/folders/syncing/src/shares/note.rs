@@ -68,8 +68,20 @@ pub(super) async fn turn(
     sides: Sides<'_>,
     is_in_charge: bool,
 ) -> Result<Progress, ApiError> {
-    for name in ["frontMatter", BODY] {
-        let merging = Merging { sides, name, path: format!("{}/texts/{name}", share.path()) };
+    let fields = ["frontMatter", BODY].map(|name| Merging {
+        sides,
+        name,
+        path: format!("{}/texts/{name}", share.path()),
+    });
+    // Otherwise a member who restores the note would get what was written in private since.
+    if is_deleted(sides[1].0, sides[1].1)? {
+        for merging in &fields {
+            if merging.value(&merging.record(0)?)? != merging.agreed()?.base {
+                return Ok(Progress::ended("the shared note was deleted", is_in_charge));
+            }
+        }
+    }
+    for merging in fields {
         let mut agreed = merging.agreed()?;
         let records = [merging.record(0)?, merging.record(1)?];
         let texts = [merging.value(&records[0])?, merging.value(&records[1])?];
@@ -213,6 +225,12 @@ fn parts(old: &str, new: &str) -> Vec<Part> {
 fn read(replica: &Identity, app: &str, path: &str) -> Result<Option<Record>, ApiError> {
     let record = Documents::new(app).record(replica.handle.index(), &document(path)?);
     Ok(record.map_err(|error| api_error::documents(&error))?.filter(|it| it.value.is_some()))
+}
+
+/// False for a note that has not arrived yet.
+fn is_deleted(space: &Identity, path: &str) -> Result<bool, ApiError> {
+    let record = Documents::new(DEFAULT_APP).record(space.handle.index(), &document(path)?);
+    Ok(record.map_err(|error| api_error::documents(&error))?.is_some_and(|it| it.value.is_none()))
 }
 
 fn unmergeable(error: &SharedError) -> ApiError {

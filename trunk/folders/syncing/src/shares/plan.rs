@@ -21,7 +21,8 @@ pub(super) struct Original {
 /// A current version in the space's folder.
 pub(super) struct Present {
     pub version: Version,
-    /// Whether it is a copy whose original is known to have ended.
+    /// Whether it is a copy whose original is known to have ended, or one that this share takes
+    /// over from a stopped share.
     pub is_outdated: bool,
     /// The `file` of that original, unless it has expired.
     pub original_file: Option<FileId>,
@@ -51,6 +52,16 @@ pub(super) fn select(current: Vec<Version>, root: Option<&RelPath>) -> Vec<(RelP
         (version.kind == Kind::File).then_some((path, version))
     };
     current.into_iter().filter_map(place).collect()
+}
+
+/// Whether another directory has taken the name of the shared one: some of the `copied` files are
+/// now elsewhere in the folder, and none is still selected.
+pub(super) fn is_replaced(
+    copied: &[FileId],
+    selected: &BTreeSet<FileId>,
+    current: &BTreeSet<FileId>,
+) -> bool {
+    !copied.iter().any(|it| selected.contains(it)) && copied.iter().any(|it| current.contains(it))
 }
 
 /// The deletions come first, because they free paths.

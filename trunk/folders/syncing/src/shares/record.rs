@@ -2,7 +2,7 @@
 
 use rhizome_api::ApiError;
 use rhizome_doc::Batch;
-use rhizome_files::{APP, FileId, FolderId};
+use rhizome_files::{APP, FileId, FolderId, RelPath};
 use rhizome_home::blocking::block_in_place;
 use rhizome_node::Identity;
 use rhizome_node::documents::writes;
@@ -57,6 +57,24 @@ pub(super) enum State {
 impl Share {
     /// The shares of this version that are not stopped.
     pub fn live(identity: &Identity) -> Result<Vec<Self>, ApiError> {
+        Ok(Self::all(identity)?.into_iter().filter(|it| !it.stopped).collect())
+    }
+
+    /// The ids of the stopped shares into the same folder of the space.
+    pub fn predecessors(&self, identity: &Identity) -> Result<Vec<FileId>, ApiError> {
+        let is_earlier =
+            |it: &Self| it.stopped && it.space == self.space && it.target() == self.target();
+        Ok(Self::all(identity)?.into_iter().filter(is_earlier).map(|it| it.id).collect())
+    }
+
+    const fn target(&self) -> Option<FolderId> {
+        match self.source {
+            Source::Files { target, .. } => Some(target),
+            Source::Note { .. } => None,
+        }
+    }
+
+    fn all(identity: &Identity) -> Result<Vec<Self>, ApiError> {
         let (mut all, collection) = (Vec::new(), rhizome_request::collection(COLLECTION)?);
         let walk = Walk::new(identity.handle.index(), APP, Some(&collection), None);
         block_in_place(|| {
@@ -71,7 +89,7 @@ impl Share {
 
     fn from_json(id: &str, mut fields: Value) -> Option<Self> {
         fields.as_object_mut()?.insert("id".to_owned(), id.into());
-        serde_json::from_value(fields).ok().filter(|it: &Self| it.v == VERSION && !it.stopped)
+        serde_json::from_value(fields).ok().filter(|it: &Self| it.v == VERSION)
     }
 
     pub fn path(&self) -> String {
@@ -94,6 +112,17 @@ impl Share {
 
     pub async fn pin(&self, identity: &Identity, file: FileId) -> Result<(), ApiError> {
         update(identity, &self.path(), json!({"pinned": file})).await
+    }
+
+    /// Pins an id that no file has, so that the share never selects anything again.
+    pub async fn detach(&self, identity: &Identity) -> Result<(), ApiError> {
+        self.pin(identity, self.id).await
+    }
+
+    /// Records the new path of the pinned file, by which clients find the share.
+    pub async fn follow(&self, identity: &Identity, path: &RelPath) -> Result<(), ApiError> {
+        let fields = json!({"source.path": path.as_str(), "title": path.name()});
+        update(identity, &self.path(), fields).await
     }
 
     /// Writes the state, if it has changed.
@@ -134,6 +163,7 @@ mod tests {
         let fixture = include_str!("../../fixtures/shares-v1.json");
         let all: serde_json::Map<String, Value> = serde_json::from_str(fixture).unwrap();
         let read = all.into_iter().filter_map(|(id, fields)| Share::from_json(&id, fields));
+        let read = read.filter(|it| !it.stopped);
         let [files, note] = &read.collect::<Vec<_>>()[..] else { panic!("expected two shares") };
         assert!(matches!(&files.source, Source::Files { path, .. } if path == "Trip"));
         assert!(files.is_claimed_by(&[1; 32]) && !files.is_claimed_by(&[2; 32]));

@@ -123,13 +123,13 @@ impl<'a> Pass<'a> {
         let is_in_charge = share.is_claimed_by(&device);
         let progress = match self.access(share, tended).await {
             Ok(Access::Ready(space)) => self.turn(share, &space, tended, is_in_charge).await,
-            Ok(Access::Ended(reason)) if is_in_charge => return share.stop(identity, reason).await,
-            Ok(Access::Ended(reason)) => Ok(Progress::Awaited(reason.to_owned())),
+            Ok(Access::Ended(reason)) => Ok(Progress::ended(reason, is_in_charge)),
             Ok(Access::Later) => return Ok(()),
             Err(error) => Err(error),
         };
         let earlier = tended.awaited.take();
         match progress {
+            Ok(Progress::Ended(reason)) => share.stop(identity, reason).await,
             Ok(Progress::Awaited(work)) => {
                 let since = earlier.filter(|it| it.0 == work).map_or_else(Instant::now, |it| it.1);
                 if since.elapsed() >= TAKEOVER_DELAY {
@@ -198,9 +198,9 @@ impl<'a> Pass<'a> {
         let identity = self.identity;
         let progress = match &share.source {
             Source::Files { folder, path, target } => {
-                let new = || Copier::new(identity, (*folder, path), *target);
+                let new = || Copier::new(identity, *folder, *target);
                 let copier = tended.copier.get_or_insert_with(new);
-                copier.turn(share, [identity, space], is_in_charge).await?
+                copier.turn(share, path, [identity, space], is_in_charge).await?
             }
             Source::Note { note, copy } => {
                 note::turn(share, [(identity, note), (space, copy)], is_in_charge).await?
