@@ -158,8 +158,10 @@ async function shareFolder({ ana, ben, vault }) {
 
 async function unshare({ ana, ben, fileHas }) {
   await ana.go('Notes');
-  await ana.click(/^Shopping/);
+  // Until its next scan, Notes may list the private note, as it did while the copy was deleted.
+  await ana.click(/^Shopping.*Shared · Shopping/s);
   const people = await ana.openDialog('Share', 'Share Shopping');
+  await people.sees('Changes follow');
   await people.control('Remove Ben').waitFor();
   await people.audit('share-people');
   const question = await people.openDialog('Stop sharing', 'Stop sharing Shopping?');
