@@ -57,6 +57,20 @@ export async function printMemory(browser, phone, step) {
   return id;
 }
 
+/** Collects garbage in workers too, which `requestGC` does not. It also resets the peak. */
+export async function collectAllGarbage(browser) {
+  const session = await browser.newBrowserCDPSession();
+  const traceConfig = {
+    includedCategories: ['disabled-by-default-memory-infra'],
+    memoryDumpConfig: { triggers: [] },
+  };
+  await session.send('Tracing.start', { traceConfig });
+  await session.send('Tracing.requestMemoryDump', { deterministic: true });
+  const ended = new Promise((resolve) => session.once('Tracing.tracingComplete', resolve));
+  await session.send('Tracing.end');
+  await ended;
+}
+
 /** As on a phone, the app restarts in a new process. Its service worker would keep the old one. */
 export async function newRenderer(phone, renderer) {
   const previous = phone.page;

@@ -15,7 +15,7 @@ process.env.RHIZOME_PROGRAM = resolve(BINARY);
 process.env.RHIZOME_TEST_TIMEOUT_MS ??= String(4 * 3_600_000);
 const { Tab } = await import('./browser.js');
 const { buildApp, startHost } = await import('./host.js');
-const { indexFileBytes, newRenderer, printMemory, recordFrames, timeLoad } =
+const { collectAllGarbage, indexFileBytes, newRenderer, printMemory, recordFrames, timeLoad } =
   await import('./measure.js');
 const { ffmpeg, setDates } = await import('./media.js');
 const { launchFor, linkByQrCode, newPhone } = await import('./phone.js');
@@ -138,7 +138,7 @@ async function measure(length, uploads) {
   }
   const onPhone = await timeLoads('Phone', phone.page, APP);
   delete onPhone['Phone, first visit'];
-  if (uploads > 0) await upload(phone, uploads, report);
+  if (uploads > 0) await upload({ browser, phone }, uploads, report);
   return { ...desktop, ...onPhone };
 }
 
@@ -168,7 +168,7 @@ async function browse(phone, visit) {
   }
 }
 
-async function upload(phone, uploads, report) {
+async function upload({ browser, phone }, uploads, report) {
   await phone.page.goto(`${APP}/#/photos`);
   await phone.page.locator('.photo-gallery[data-complete]').waitFor();
   await report('before uploads');
@@ -185,5 +185,7 @@ async function upload(phone, uploads, report) {
     for (const state of ['visible', 'detached']) await toast.waitFor({ state });
     for (const path of paths) rmSync(path);
     await report(`${from + paths.length} uploads`);
+    await collectAllGarbage(browser);
+    await report('the same without garbage');
   }
 }
