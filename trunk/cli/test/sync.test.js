@@ -40,7 +40,12 @@ test('pods that are never up together exchange files and documents', async (t) =
   assert.ok(readFileSync(join(there, 'photo.jpg')).equals(photo));
   assert.equal(readFileSync(join(here, 'reply.txt'), 'utf8'), 'reply');
 
-  await host.stop();
+  // A killed host closes no connection, so the pod still counts it as connected.
+  await second.start();
+  sync(second);
+  await host.stop('SIGKILL');
+  assert.match(syncOnce(second, 3000).error?.id ?? 'synced', /^RZ-0(107|201)$/);
+  await second.stop();
   assert.equal(syncOnce(second, 500).error.id, 'RZ-0201');
   await assert.rejects(second.run('status'));
   await second.start();

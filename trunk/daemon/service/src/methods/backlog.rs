@@ -1,5 +1,6 @@
 //! `pod.backlog`: what is still to be exchanged with the connected devices.
 
+use futures_util::future::join_all;
 use rhizome_api::holding::SPACE;
 use rhizome_api::pod::{Backlog, BacklogAnswer};
 use rhizome_api::{ApiError, DeviceKind, Empty};
@@ -7,11 +8,23 @@ use rhizome_node::documents::totals::Totals;
 use rhizome_node::file_cache::missing_originals;
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::peers::connections::PeerState;
+use rhizome_node::peers::session::part_from_silent;
 use rhizome_node::{Caller, Identity};
 use tokio::task::block_in_place;
 
 /// Reports on the identity and each of its spaces.
 pub async fn backlog(caller: &Caller, _: Empty) -> Result<BacklogAnswer, ApiError> {
+    let answer = of_all(caller).await?;
+    if answer.replicas.iter().any(|it| it.peers.is_empty() || it.incoming > 0 || it.outgoing > 0) {
+        return Ok(answer);
+    }
+    // The connection to a peer that has died or restarted lasts a minute, and shows no backlog.
+    let (node, replicas) = (caller.node(), super::alarm::replicas(caller).await?);
+    join_all(replicas.iter().map(|it| part_from_silent(node, it, it.handle.device()))).await;
+    of_all(caller).await
+}
+
+async fn of_all(caller: &Caller) -> Result<BacklogAnswer, ApiError> {
     let identity = caller.identity()?;
     let mut replicas = of_replica("private data".to_owned(), &identity).await?;
     for space in caller.node().holdings(&identity).await {
