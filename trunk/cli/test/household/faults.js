@@ -132,6 +132,8 @@ async function replaceDevice(world, { pod: old, wait }) {
   const words = world.words.Ana;
   if (wait) await heal(world);
   const wasGreen = await areGreen(world, [old], wait);
+  // An earlier loss may have taken old versions. The admin cannot know that this one lacks them too.
+  const hasGaps = wasGreen && world.hasLoss && (await old.ask('status')).storage.attachments_missing > 0;
   if (!wait) await world.destroy(old);
   if (!wasGreen) world.oracle.waive(world.oracle.unsettled(old.role));
   const pod = await world.newComputer(old.role);
@@ -139,7 +141,8 @@ async function replaceDevice(world, { pod: old, wait }) {
   await reconnect(world);
   await link(admin, pod);
   // Green promises that no data is known to exist only there.
-  await run(admin, `device replace ${old.name} --by ${pod.name}`, ...words, ...(wasGreen ? [] : ['--force']));
+  const force = wasGreen && (wait || !hasGaps) ? [] : ['--force'];
+  await run(admin, `device replace ${old.name} --by ${pod.name}`, ...words, ...force);
   if (wait) await world.destroy(old);
   for (const area of pod.areas.filter(isFolder)) await joinFolder(pod, area);
   return healAfterLoss(world, wasGreen);
