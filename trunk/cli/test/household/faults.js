@@ -124,6 +124,15 @@ async function loseDevice(world, { pod: lost, wait }) {
 }
 
 /**
+ * Whether a refusal names only files that the admin lacks. After a loss these are old versions, and
+ * the admin cannot see that a computer to which it has no direct connection lacks them too.
+ */
+function lacksOnlyFiles(output) {
+  const { causes = [] } = JSON.parse(output.split('\n').findLast((it) => it.startsWith('{'))).error;
+  return causes.length > 0 && causes.every((it) => /^this device lacks \d+ files? of /.test(it));
+}
+
+/**
  * Ana's other computer links a successor, and replaces the old one, which is then destroyed. With
  * `wait` it is online until then, and nothing that it has saved may be lost.
  */
@@ -132,17 +141,19 @@ async function replaceDevice(world, { pod: old, wait }) {
   const words = world.words.Ana;
   if (wait) await heal(world);
   const wasGreen = await areGreen(world, [old], wait);
-  // An earlier loss may have taken old versions. The admin cannot know that this one lacks them too.
-  const hasGaps = wasGreen && world.hasLoss && (await old.ask('status')).storage.attachments_missing > 0;
   if (!wait) await world.destroy(old);
   if (!wasGreen) world.oracle.waive(world.oracle.unsettled(old.role));
   const pod = await world.newComputer(old.role);
   world.pods[old.role] = Object.assign(pod, { name: world.uniqueName('new'), areas: old.areas });
   await reconnect(world);
   await link(admin, pod);
+  const replace = [admin, `device replace ${old.name} --by ${pod.name}`, ...words];
   // Green promises that no data is known to exist only there.
-  const force = wasGreen && (wait || !hasGaps) ? [] : ['--force'];
-  await run(admin, `device replace ${old.name} --by ${pod.name}`, ...words, ...force);
+  const { code, output, report } = await attempt(...replace, ...(wasGreen ? [] : ['--force']));
+  if (code !== 0) {
+    assert.ok(wasGreen && world.hasLoss && lacksOnlyFiles(output), report);
+    await run(...replace, '--force');
+  }
   if (wait) await world.destroy(old);
   for (const area of pod.areas.filter(isFolder)) await joinFolder(pod, area);
   return healAfterLoss(world, wasGreen);
