@@ -127,8 +127,8 @@ fn check_consent(request: &ReplaceRequest, plan: &ReplaceAnswer) -> Result<(), A
         return refused(Problem::NEEDS_KIT, why, &[], "add --words-file FILE");
     }
     if !plan.losses.is_empty() && !request.force {
-        let hint = "bring it online and run rhizome folder cache all here, or add --force to give \
-                    that data up";
+        let hint = "keep it online, run rhizome folder cache all here, and repeat; if the same \
+                    data is still listed, --force gives it up";
         return refused(Problem::PRECONDITION, "data may exist only there", &plan.losses, hint);
     }
     if !plan.risks.is_empty() && !request.accept_risks {
