@@ -45,6 +45,9 @@ pub const FOLDERS: &str = "folders";
 /// The collection of the pod's own app whose documents are a vault's Markdown files.
 pub const NOTES: &str = "notes";
 
+/// The field of a note that lists the link targets which a share has merged into its text.
+pub const RECEIVED_TARGETS: &str = "receivedTargets";
+
 /// The field `v` of folder and version documents.
 pub const FORMAT_VERSION: i64 = 1;
 

@@ -176,12 +176,16 @@ fn attach(
 fn resolved(library: &Library, from: &str, embed: &Embed) -> (String, Option<String>) {
     let literal = embed.literal.as_ref().filter(|it| library.find_at(from, it).is_some());
     let written = literal.unwrap_or(&embed.target);
-    let decoded = percent_decode(written).replace('\\', "/");
+    let decoded = decoded_target(written);
     let find = |target: &str| Some((target.to_owned(), Some(library.find(from, target)?)));
     match library.find_at(from, written) {
         None => find(&decoded).or_else(|| find(written)).unwrap_or((decoded, None)),
         found => (written.clone(), found),
     }
+}
+
+fn decoded_target(written: &str) -> String {
+    percent_decode(written).replace('\\', "/")
 }
 
 fn times(origin: &Origin<'_>, path: &str, properties: &Fields, draft: &mut Draft) {

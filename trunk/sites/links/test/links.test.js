@@ -2,16 +2,19 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { Clock } from '../../../cli/test/clock.js';
 import { readDirectory } from '../../../cli/test/household/areas.js';
 import { attempt, run } from '../../../cli/test/household/commands.js';
+import { load } from '../../../console/test/load.js';
 import { Pod, ROOT, folderWith, until } from '../../../console/test/pod.js';
 import { runSteps } from '../../../console/test/steps.js';
 import { MIB, get, startHost, tenant } from '../../site/test/support.js';
 import { statusOf, visit } from './support.js';
+
+const { startShare } = await load('app/share/shares.ts');
 
 const located = (name) => readFileSync(join(ROOT, 'trunk/sites/location/fixtures', name));
 const FILM = randomBytes(2 * MIB + 5);
@@ -45,6 +48,7 @@ test('links', async (t) => {
   };
   const steps = [
     aDirectoryAndNothingElse, followsItsSource, aFileIsFollowedThroughRenames, hiddenFiles,
+    aFileNamedByAMember,
     aLaterDirectoryStaysPrivate, aRenamedDirectory, policy, passwords, locations, aSpace, aFormerSpace,
     anOutgrownLink, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry, removingTheHost,
   ];
@@ -113,6 +117,25 @@ async function hiddenFiles({ ana }) {
   for (const path of ['Vault/.trash', 'Vault/.trash/draft.txt']) {
     assert.match((await attempt(ana, 'link create', path)).output, /hidden files are never shared/);
   }
+}
+
+async function aFileNamedByAMember({ ana, vault, create }) {
+  const body = '![[map.svg]]\n';
+  writeFileSync(join(vault, 'Route.md'), body);
+  await run(ana, 'folder wait Vault');
+  const link = await create('Route.md');
+  await shows(link, ['Route.md', 'map.svg']);
+  const { documents } = await ana.ask('data.ls', { collection: 'notes' });
+  const { path } = documents.find((it) => it.fields.path === 'Route.md');
+  const { id: space } = await run(ana, 'space create Hike');
+  await ana.ask('data.set', { space, path, fields: { body } });
+  const share = { title: 'Route', space, source: { kind: 'note', note: path, copy: path } };
+  await startShare({ call: (method, request) => ana.ask(method, request) }, share, { frontMatter: '', body });
+  await ana.ask('text.edit', { space, path, field: 'body', text: `${body}![[tax.txt]]\n` });
+  await until('the note has both files', async () => (await ana.ask('data.get', { path })).document.fields.attachments.length === 2);
+  appendFileSync(join(vault, 'Route.md'), '![[for-ben.txt]]\n');
+  await shows(link, ['Route.md', 'map.svg', 'for-ben.txt']);
+  await run(ana, 'link revoke', link.id);
 }
 
 async function aLaterDirectoryStaysPrivate({ ana, vault, create, listed }) {

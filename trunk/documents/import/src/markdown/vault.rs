@@ -1,13 +1,14 @@
 //! Reads single notes of a synced vault by the importer's rules.
 
 use super::scan::{self, Embed};
-use super::{from_text, front_matter, page_properties, resolved};
+use super::{decoded_target, from_text, front_matter, page_properties, resolved};
 use crate::field::Fields;
 use crate::import::Origin;
 use crate::library::Library;
 use crate::media::media_type;
 use crate::options::Options;
 use crate::source::MemorySource;
+use std::collections::BTreeSet;
 
 /// The fields that an import would give the note `text` at `path`, without attachments.
 #[must_use]
@@ -40,6 +41,13 @@ impl Embeds {
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// Every target that [`VaultFiles::resolve`] can return for these, whichever files exist.
+    #[must_use]
+    pub fn targets(&self) -> BTreeSet<String> {
+        let written = self.0.iter().flat_map(|embed| embed.literal.iter().chain([&embed.target]));
+        written.flat_map(|target| [decoded_target(target), target.clone()]).collect()
     }
 }
 
@@ -80,5 +88,6 @@ mod tests {
         let embeds = Embeds::of("![](my%20cat.png) ![[dog.png]] ![[missing.png]]");
         let found = [("my cat.png", "a/my cat.png"), ("dog.png", "media/dog.png")];
         assert_eq!(files.resolve("a/n.md", &embeds), found.map(|(a, b)| (a.into(), b.into())));
+        assert!(found.iter().all(|(target, _)| embeds.targets().contains(*target)));
     }
 }

@@ -1,6 +1,7 @@
 //! Merges the text of a private note with that of its copy in a space.
 //!
-//! No other field moves. In particular, a member who links to a private file gets no attachment.
+//! No other field moves. In particular, a member who links to a private file gets no attachment,
+//! and the private note records the target, so that public links leave that file out.
 //! The two edits are recorded before they are written, and repeating one changes nothing, so a
 //! crash between them neither loses nor repeats text.
 
@@ -12,8 +13,9 @@ use rhizome_doc::{
     Batch, Documents, FieldOp, Mutation, Record, SharedEdit, SharedError, SharedVersion, Splice,
     Text, splices,
 };
-use rhizome_files::{APP, Digest, derive_id};
+use rhizome_files::{APP, Digest, RECEIVED_TARGETS, derive_id};
 use rhizome_home::blocking::block_in_place;
+use rhizome_import::Embeds;
 use rhizome_node::Identity;
 use rhizome_node::documents::writes;
 use rhizome_request::{DEFAULT_APP, api_error, document, field, fields_json};
@@ -23,6 +25,9 @@ use serde_json::json;
 use std::sync::Arc;
 
 const BODY: &str = "body";
+
+/// The fields that make up a note's file, in their order there.
+const TEXTS: [&str; 2] = ["frontMatter", BODY];
 
 /// A longer text would no longer be a note in the vault.
 const TEXT_BYTES_MAX: usize = 512 << 10;
@@ -54,6 +59,9 @@ struct Pending {
 struct Edit {
     version: String,
     splices: Vec<Part>,
+    /// The link targets that the edit adds to the private note.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    targets: Vec<String>,
 }
 
 #[derive(Deserialize, Serialize)]
@@ -68,11 +76,8 @@ pub(super) async fn turn(
     sides: Sides<'_>,
     is_in_charge: bool,
 ) -> Result<Progress, ApiError> {
-    let fields = ["frontMatter", BODY].map(|name| Merging {
-        sides,
-        name,
-        path: format!("{}/texts/{name}", share.path()),
-    });
+    let fields =
+        TEXTS.map(|name| Merging { sides, name, path: format!("{}/texts/{name}", share.path()) });
     // Otherwise a member who restores the note would get what was written in private since.
     if is_deleted(sides[1].0, sides[1].1)? {
         for merging in &fields {
@@ -153,13 +158,28 @@ impl Merging<'_> {
         let absent = if is_rolled_back { Absent::Lost } else { Absent::Deleted };
         let merged = merge(&agreed.base, texts[0], texts[1], absent);
         let first = if is_same_history { first } else { shared.version().to_string() };
-        let edit = |text: &mut Text, value| {
-            let edit = Edit { version: text.version().to_string(), splices: parts(value, &merged) };
+        let edit = |text: &mut Text, value, targets| {
+            let (version, splices) = (text.version().to_string(), parts(value, &merged));
+            let edit = Edit { version, splices, targets };
             // An edit that cannot be made must not be recorded.
             edit.draft(text).map(|_| edit).map_err(|error| unmergeable(&error))
         };
-        let edits = [edit(&mut private, texts[0])?, edit(&mut shared, texts[1])?];
+        let targets = self.added_targets(&records[0], texts[0], &merged);
+        let edits = [edit(&mut private, texts[0], targets)?, edit(&mut shared, texts[1], vec![])?];
         Ok(Pending { base: parts(&agreed.base, &merged), first, edits })
+    }
+
+    /// The link targets that the note gains if this field changes from `old` to `new`.
+    fn added_targets(&self, note: &Record, old: &str, new: &str) -> Vec<String> {
+        let [old, new] = [old, new].map(|own| {
+            let text = |name| match note.value.as_deref().and_then(|fields| fields.get(name)) {
+                _ if name == self.name => own,
+                Some(Value::Text(text)) => text,
+                _ => "",
+            };
+            Embeds::of(&TEXTS.map(text).concat()).targets()
+        });
+        new.difference(&old).cloned().collect()
     }
 
     /// Writes both edits, and then the new base. If a text was assigned meanwhile, the old base
@@ -193,7 +213,11 @@ impl Merging<'_> {
             return Ok(None);
         };
         if !is_written {
-            let ops = vec![(field(self.name)?, FieldOp::Edit(change))];
+            let mut ops = vec![(field(self.name)?, FieldOp::Edit(change))];
+            if !edit.targets.is_empty() {
+                let targets = edit.targets.iter().map(|it| it.as_str().into()).collect();
+                ops.push((field(RECEIVED_TARGETS)?, FieldOp::ArrayUnion(targets)));
+            }
             let batch = Batch::new(vec![Mutation::update(document(path)?, ops)]);
             writes::save(&**replica, DEFAULT_APP, &batch).await?;
         }

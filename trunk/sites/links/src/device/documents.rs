@@ -4,7 +4,9 @@ use super::contents::Contents;
 use super::select::{Item, Scans, Selection};
 use crate::listing::Layout;
 use rhizome_api::{ApiError, Problem};
-use rhizome_files::{BlobRef, FileId, Folder, NOTES, NoteScope, RelPath, is_hidden};
+use rhizome_files::{
+    BlobRef, FileId, Folder, NOTES, NoteScope, RECEIVED_TARGETS, RelPath, is_hidden,
+};
 use rhizome_node::Identity;
 use rhizome_request::walk::Walk;
 use rhizome_request::{DEFAULT_APP, api_error};
@@ -22,6 +24,10 @@ fn text<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
 
 fn map(value: &Value) -> Option<&Fields> {
     if let Value::Map(fields) = value { Some(fields) } else { None }
+}
+
+fn list<'a>(fields: &'a Fields, name: &str) -> &'a [Value] {
+    if let Some(Value::Array(items)) = fields.get(name) { items } else { &[] }
 }
 
 fn get(replica: &Identity, path: &str) -> Result<Option<Fields>, ApiError> {
@@ -82,11 +88,12 @@ pub(super) fn note(replica: &Identity, path: &str) -> Result<Selection, ApiError
     let titled = format!("{}.md", title.replace(['/', '\\'], "-"));
     let name = file_name(text(&fields, "path").unwrap_or(&titled));
     let (mut items, mut hidden) = (vec![Item::new(name, markdown(&fields))], 0);
-    let attachments = match fields.get("attachments") {
-        Some(Value::Array(attachments)) => &attachments[..],
-        _ => &[],
+    // Otherwise the members of a space could publish any file of the vault by naming it.
+    let is_received = |entry: &Fields| {
+        entry.contains_key("version")
+            && entry.get("target").is_some_and(|it| list(&fields, RECEIVED_TARGETS).contains(it))
     };
-    for entry in attachments.iter().filter_map(map) {
+    for entry in list(&fields, "attachments").iter().filter_map(map).filter(|it| !is_received(it)) {
         let Some(Ok(blob)) = entry.get("content").map(BlobRef::from_value) else { continue };
         let path = text(entry, "path");
         if path.is_some_and(is_hidden) {
