@@ -1,4 +1,4 @@
-// `rhizome sync --once`, with two pods that never run at the same time.
+// `rhizome sync --once`, with two pods that never run at the same time, and with a full host.
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -7,7 +7,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { addTenant, linkDevice, startHost } from '../../hosting/admin/test/support.js';
-import { PROGRAM, TIMEOUT_MS, folderWith } from '../../console/test/pod.js';
+import { PROGRAM, TIMEOUT_MS, folderWith, until } from '../../console/test/pod.js';
 
 function syncOnce({ dir, home }, timeoutMs = TIMEOUT_MS) {
   const env = { ...process.env, HOME: home, RHIZOME_LAN: 'false' };
@@ -50,4 +50,20 @@ test('pods that are never up together exchange files and documents', async (t) =
   await assert.rejects(second.run('status'));
   await second.start();
   assert.equal((await second.run('data', 'get', 'plans/rome', '--space', 'Trip')).document.fields.days, 3);
+});
+
+test('a file that exceeds the quota is not reported as synced', async (t) => {
+  const host = await startHost(t);
+  const pod = await addTenant(t, host, 'Ana');
+  const setQuota = (bytes) => host.ask('admin.tenant.quota', { tenant: 'Ana', quota_bytes: bytes });
+  await setQuota(4 << 20);
+  await pod.run('folder', 'add', await folderWith('Videos', { video: randomBytes(6 << 20) }));
+  await until('the host declines the file', async () => {
+    return (await pod.run('status')).state.reason?.includes('out of storage space');
+  });
+  assert.equal(syncOnce(pod, 3000).error?.id ?? 'synced', 'RZ-0107');
+
+  await setQuota(1 << 30);
+  assert.equal(syncOnce(pod).error ?? null, null);
+  assert.equal((await pod.run('status')).holdings[0].attachments_only_here, 0);
 });

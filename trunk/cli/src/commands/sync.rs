@@ -105,7 +105,8 @@ fn timed_out(replicas: &[Backlog]) -> ApiError {
     }
     let causes = replicas.iter().filter_map(unfinished).collect();
     let error = ApiError::new(Problem::NOT_CONFIRMED, "the sync did not finish in time");
-    ApiError { causes, ..error }.hint("run it again to resume, or raise --timeout")
+    let hint = "run it again to resume, or raise --timeout; rhizome status reports a full peer";
+    ApiError { causes, ..error }.hint(hint)
 }
 
 #[cfg(test)]

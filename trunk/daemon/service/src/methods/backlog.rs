@@ -68,7 +68,8 @@ async fn of_replica(name: String, replica: &Identity) -> Result<Vec<Backlog>, Ap
         let unapplied = peer.order_at.saturating_sub(status.applied.i);
         backlog.incoming = backlog.incoming.saturating_add(peer.ahead.max(unapplied));
         backlog.outgoing += peer.lacking;
-        if facts.fetches_attachments(member) {
+        // A pod declines what it fetches on demand, but a cloud peer only what exceeds its quota.
+        if facts.fetches_attachments(member) || member.kind == DeviceKind::CloudPeer {
             backlog.outgoing += facts.lacks_attachments(&member.id);
         }
     }
