@@ -79,7 +79,9 @@ async function restoreByDate(t, pod, ...target) {
   const { backups } = await empty.run('pin', 'history', ...target, ...kit);
   assert.equal(backups.length, 2);
   const retire = (await pod.run('status')).devices.flatMap(({ id }) => ['--retire', id]);
-  await empty.run('pin', 'restore', ...target, ...kit, ...retire, '--at', new Date(backups[1].created_ms).toISOString());
+  const restore = ['pin', 'restore', ...target, ...kit, ...retire, '--at', new Date(backups[1].created_ms).toISOString()];
+  const { stderr } = await promisify(execFile)(PROGRAM, [...restore, '--json', '--no-start', '--dir', empty.dir]);
+  assert.ok(stderr.includes(`add --dir ${empty.dir} to each command`), stderr);
   assert.match(await empty.output(['data', 'get', 'plans/day']), /day 2/);
 }
 

@@ -351,6 +351,10 @@ async fn restore(args: PinRestoreArgs, context: &Context) -> Result<Exit, ApiErr
     let marker = context.dir.join(ISOLATED_FILE);
     if marker.exists() {
         context.say(&format!("This pod contacts no peer until you delete {}.", marker.display()));
+        if let Some(dir) = &context.named_dir {
+            let dir = word(&dir.to_string_lossy()).into_owned();
+            context.warn(&format!("add --dir {dir} to each command, or it acts on your usual pod"));
+        }
     }
     let answer = restored?;
     // A guided restore has named its own next steps.
