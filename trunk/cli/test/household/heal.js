@@ -8,11 +8,15 @@ import { Follower, followHints } from './hints.js';
 import { isConflictCopy } from './oracle.js';
 import { AMPLE_QUOTA_BYTES } from './world.js';
 
-/** Scans, and accepts incoming deletions. No user deletes enough for outgoing ones to be held. */
+/**
+ * Scans, and accepts incoming deletions. Only a user who shares a directory more than once deletes
+ * enough for outgoing ones to be held.
+ */
 export async function scanAndConfirm(pods) {
   await Promise.all(pods.map(async (pod) => {
     for (const { name, held } of await scan(pod)) {
-      if (held?.incoming > 0) await attempt(pod, 'folder confirm', directory(pod, name));
+      const isExpected = held?.incoming > 0 || (held?.outgoing > 0 && pod.shareCount > 1);
+      if (isExpected) await attempt(pod, 'folder confirm', directory(pod, name));
     }
   }));
 }

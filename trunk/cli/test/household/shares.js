@@ -174,6 +174,7 @@ export async function shareWithSpace(world, { pod, wait }) {
   const others = world.holdersOf(TARGET).filter((it) => it !== pod);
   const member = others.find(({ person }) => person !== pod.person) ?? others[0];
   const scene = new Scene(world, pod);
+  pod.shareCount = (pod.shareCount ?? 0) + 1;
   const [edited, deleted, contested, unwanted] = Array.from({ length: 4 }, () => scene.add());
   for (const prefix of ['', `${TARGET} too/`, `${TARGET}/.`]) scene.addSecret(prefix);
   await scene.save();
