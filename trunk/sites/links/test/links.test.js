@@ -133,6 +133,8 @@ async function aFileNamedByAMember({ ana, vault, create }) {
   await startShare({ call: (method, request) => ana.ask(method, request) }, share, { frontMatter: '', body });
   await ana.ask('text.edit', { space, path, field: 'body', text: `${body}![[tax.txt]]\n` });
   await until('the note has both files', async () => (await ana.ask('data.get', { path })).document.fields.attachments.length === 2);
+  // An earlier edit of the same line would become a conflict copy.
+  await until('the file has the new line', () => readFileSync(join(vault, 'Route.md'), 'utf8').includes('tax.txt'));
   appendFileSync(join(vault, 'Route.md'), '![[for-ben.txt]]\n');
   await shows(link, ['Route.md', 'map.svg', 'for-ben.txt']);
   await run(ana, 'link revoke', link.id);
