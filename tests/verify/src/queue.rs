@@ -13,7 +13,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-const SLOTS_PER_CORE: usize = 4;
+const SLOTS_PER_CORE: usize = 5;
 
 /// Without namespaces, more tests would compete for ports.
 const SHARED_NETWORK_SLOTS: usize = 4;
