@@ -70,7 +70,7 @@ cargo verify list                  list the checks
   --stop         stop at the first failure
   --strict       fail instead of skipping when a tool is missing
   --seeds A..B   seeds for `sim`, `planted`, `household` and `stress`
-  --jobs N       run at most N tests at a time (default: four per core)";
+  --jobs N       the number of slots for tests (default: five per core)";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
