@@ -25,10 +25,10 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
       - name: Install the toolchains
         run: |
-          rustup default 1.95.0
+          rustup default 1.100.1
           rustup target add wasm32-unknown-unknown aarch64-unknown-linux-musl
           sudo apt-get update
           sudo apt-get install -y qemu-user python3-venv
@@ -59,10 +59,10 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
       - name: Test the crates that make system calls
         run: |
-          rustup default 1.95.0
+          rustup default 1.100.1
           rustup target add "$TRIPLE"
           cargo test --locked --no-fail-fast --lib --target "$TRIPLE" \
             -p rhizome-system -p rhizome-store -p rhizome-records -p rhizome-pin -p rhizome-directory

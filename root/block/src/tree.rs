@@ -95,8 +95,8 @@ impl Builder {
                 self.add(0, link, seal);
             }
         }
-        let chunks = piece.chunks_exact(CHUNK_BYTES);
-        self.chunk.extend_from_slice(chunks.remainder());
+        let (chunks, rest) = piece.as_chunks::<CHUNK_BYTES>();
+        self.chunk.extend_from_slice(rest);
         for chunk in chunks {
             let link = seal(chunk);
             self.add(0, link, seal);

@@ -81,6 +81,7 @@ impl S3Config {
             split_url(&self.url).ok_or_else(|| S3ConfigError::Url(self.url.clone()))?;
         let is_plain = is_plain_http(&self.endpoint).ok_or(S3ConfigError::Endpoint)?;
         // Fails only if the process has a provider already.
+        #[expect(deprecated, reason = "the same provider as `rhizome_net::crypto_provider`")]
         let _ = rustls::crypto::ring::default_provider().install_default();
         let options = ClientOptions::new()
             .with_allow_http(is_plain)

@@ -203,8 +203,8 @@ impl RecoveryKit {
     pub fn check_positions(random: [u8; 12]) -> [usize; KIT_CHECK_WORDS] {
         let mut left: Vec<usize> = (1..=KIT_WORDS).collect();
         let mut chosen = [0; KIT_CHECK_WORDS];
-        for (place, bytes) in chosen.iter_mut().zip(random.chunks_exact(4)) {
-            let number = u32::from_le_bytes(bytes.try_into().expect("chunks of four"));
+        for (place, bytes) in chosen.iter_mut().zip(random.as_chunks().0) {
+            let number = u32::from_le_bytes(*bytes);
             *place = left.remove(number as usize % left.len());
         }
         chosen.sort_unstable();

@@ -40,7 +40,7 @@ impl Roster {
     /// The signer of a device's events, unless the device is unknown.
     #[must_use]
     pub fn signer(&self, device: &DeviceId) -> Option<Signer> {
-        let mut entries = self.0[HEADER_BYTES..].chunks_exact(ENTRY_BYTES);
+        let mut entries = self.0[HEADER_BYTES..].as_chunks::<ENTRY_BYTES>().0.iter();
         let entry = entries.find_map(|entry| entry.strip_prefix(&device.0))?;
         let (member, flag) = entry.split_first_chunk()?;
         Some(Signer { member: MemberId(DeviceId(*member)), is_owner: flag == [1] })

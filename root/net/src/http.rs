@@ -7,7 +7,7 @@ use std::error::Error;
 /// redirect could point it at a service on the user's own network.
 pub fn client() -> ClientBuilder {
     // Fails only if the process already has a provider.
-    let _ = rustls::crypto::ring::default_provider().install_default();
+    let _ = crate::crypto_provider().install_default();
     Client::builder().redirect(redirect::Policy::none()).dns_resolver(crate::dns::HttpResolver)
 }
 

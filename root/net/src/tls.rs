@@ -24,6 +24,13 @@ use zeroize::Zeroizing;
 /// The protocol both sides must name in the handshake: the version of everything on the wire.
 pub const ALPN: &[u8] = b"rhizome/1";
 
+/// The cryptography of all TLS connections.
+#[must_use]
+#[expect(deprecated, reason = "no post-quantum key exchange: see docs/decision/dependencies.md")]
+pub fn crypto_provider() -> CryptoProvider {
+    ring::default_provider()
+}
+
 /// The DER of an Ed25519 SubjectPublicKeyInfo up to the key itself (RFC 8410, section 4).
 const PUBLIC_PREFIX: [u8; 12] =
     [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
@@ -82,7 +89,7 @@ pub(crate) struct Tls {
 
 impl Tls {
     pub(crate) fn new() -> Self {
-        Self { provider: Arc::new(ring::default_provider()) }
+        Self { provider: Arc::new(crypto_provider()) }
     }
 
     /// The side that is dialled: answers with the key of the name, wants a key, takes any.

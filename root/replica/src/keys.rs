@@ -344,7 +344,7 @@ impl ReplicaKeys {
         let key = EventKey::derive(&secret, &PREVIOUS_TAG);
         let bytes = Zeroizing::new(key.open(&epoch_info(&self.root), sealed).ok()?);
         let (before, rest) = bytes.split_first_chunk::<32>()?;
-        let mut brought: Vec<_> = rest.chunks_exact(ALONG_BYTES).filter_map(read_along).collect();
+        let mut brought: Vec<_> = rest.as_chunks().0.iter().filter_map(read_along).collect();
         self.along.insert(epoch, brought.iter().map(|(id, _)| *id).collect());
         // Looked at last: what is taken along may correct what older records say.
         brought.insert(0, (*older, EpochSecret::from_bytes(*before)));
@@ -569,7 +569,7 @@ const ALONG_BYTES: usize = 4 + 36 + 32;
 /// What a record says to be the secret of another epoch.
 type Brought = (EpochId, EpochSecret);
 
-fn read_along(bytes: &[u8]) -> Option<Brought> {
+fn read_along(bytes: &[u8; ALONG_BYTES]) -> Option<Brought> {
     let (n, rest) = bytes.split_first_chunk::<4>()?;
     let (record, secret) = rest.split_first_chunk::<36>()?;
     let id = EpochId { n: u32::from_be_bytes(*n), record: Cid::from_bytes(record).ok()? };

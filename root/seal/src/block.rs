@@ -287,7 +287,7 @@ fn shrinks_at_all(plaintext: &[u8]) -> bool {
 
 /// The size of a sample before and after compression. It has these bytes of each range.
 fn compress_sample(plaintext: &[u8], bytes: Range<usize>) -> (usize, usize) {
-    let samples = plaintext.chunks_exact(SAMPLED_BYTES).map(|part| &part[bytes.clone()]);
+    let samples = plaintext.as_chunks::<SAMPLED_BYTES>().0.iter().map(|part| &part[bytes.clone()]);
     let sample = samples.collect::<Vec<_>>().concat();
     (sample.len(), compress_to_vec(&sample[..], CompressionLevel::Fastest).len())
 }

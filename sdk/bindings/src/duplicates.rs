@@ -22,9 +22,9 @@ impl Function {
         let mut operators = body.get_operators_reader()?;
         while !operators.eof() {
             if let (Operator::Call { function_index }, at) = operators.read_with_offset()? {
-                code.extend(&bytes[copied..=at - start]);
+                code.extend(&bytes[copied..=(at - start) as usize]);
                 callees.push(function_index as usize);
-                copied = operators.original_position() - start;
+                copied = (operators.original_position() - start) as usize;
             }
         }
         code.extend(&bytes[copied..]);

@@ -112,8 +112,8 @@ impl Files {
         contents: &[u8],
         base: Option<&Entry>,
     ) -> Result<Entry, Error> {
-        let (chunks, mut parts) = (contents.chunks_exact(PART_BYTES), Vec::new());
-        let data = BASE64.encode(chunks.remainder());
+        let ((chunks, rest), mut parts) = (contents.as_chunks::<PART_BYTES>(), Vec::new());
+        let data = BASE64.encode(rest);
         for chunk in chunks {
             let request = UploadRequest { folder: folder.to_owned(), data: BASE64.encode(chunk) };
             parts.push(self.rhizome.call::<api::FilesUpload>(&request).await?.part);

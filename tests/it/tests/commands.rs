@@ -2,11 +2,7 @@
 //!
 //! Each is given to the binary with `--help` behind it: a word or flag it does not know is an
 //! error, and nothing is done.
-#![expect(
-    clippy::disallowed_methods,
-    clippy::unwrap_used,
-    reason = "test: reads pages, starts the binary, and fails where it cannot"
-)]
+#![expect(clippy::disallowed_methods, reason = "test: reads pages and starts the binary")]
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -3,11 +3,7 @@
 //! Each rule is a function from text to complaints, so that a test beside it shows on a small bad
 //! sample that it does complain; the rule's other test runs it over the tree. What only a reader
 //! can judge is left to review.
-#![expect(
-    clippy::disallowed_methods,
-    clippy::unwrap_used,
-    reason = "test: reads the sources, and fails where it cannot"
-)]
+#![expect(clippy::disallowed_methods, reason = "test: reads the sources")]
 
 mod assertions;
 mod builds;

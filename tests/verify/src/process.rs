@@ -37,7 +37,8 @@ pub fn run(mut command: Command, timeout: Option<Duration>) -> io::Result<Finish
         }
         std::thread::sleep((started.elapsed() / 10).clamp(POLL_INTERVAL_MIN, POLL_INTERVAL_MAX));
     };
-    let status = Some(child.wait()?).filter(|_| !timed_out);
+    let status = child.wait()?;
+    let status = (!timed_out).then_some(status);
     let mut output = Vec::new();
     for mut file in files {
         file.rewind()?;

@@ -313,7 +313,7 @@ impl Context {
             }
             let error =
                 ApiError::new(Problem::DISK, "cannot write to standard output").caused_by(&error);
-            crate::failure::report(&error, &Look::bare(), None);
+            let _ = crate::failure::report(&error, &Look::bare(), None);
             std::process::exit(i32::from(error.exit));
         }
     }

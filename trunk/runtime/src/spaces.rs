@@ -38,7 +38,6 @@ impl Pod {
 
     /// Calls a local API method as the owner. Yields its envelope, or the lines of its stream.
     #[doc(hidden)]
-    #[must_use]
     pub fn respond(&self, method: &'static str, json: Vec<u8>) -> BoxStream<'static, Vec<u8>> {
         let lines = |reply| match reply {
             Reply::Envelope { json, .. } => iter([json]).boxed(),

@@ -38,7 +38,7 @@ impl Counting {
     fn check(&self, path: &Path) -> Result<()> {
         let take = |left: usize| left.checked_sub(1);
         let fails = path.as_ref().contains("/packs/")
-            && self.failures.fetch_update(Ordering::SeqCst, Ordering::SeqCst, take).is_ok();
+            && self.failures.try_update(Ordering::SeqCst, Ordering::SeqCst, take).is_ok();
         // As from a proxy before a server that restarts.
         let error = Error::NotFound { path: path.to_string(), source: "404 Not Found".into() };
         if fails { Err(error) } else { Ok(()) }

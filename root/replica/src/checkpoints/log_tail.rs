@@ -52,7 +52,7 @@ impl LogTail {
     /// The fingerprint of event `seq`, if the tail covers it.
     pub(crate) fn get(&self, seq: u64) -> Option<&[u8]> {
         let distance = usize::try_from(self.seq.checked_sub(seq)?).ok()?;
-        self.fingerprints.chunks_exact(FINGERPRINT_BYTES).nth(distance)
+        Some(self.fingerprints.as_chunks::<FINGERPRINT_BYTES>().0.get(distance)?)
     }
 }
 

@@ -378,7 +378,7 @@ impl Membership {
 
     /// Ends a pass over the losing records. With `more`, another pass is due at the same heads.
     pub(crate) fn finish_reissues(&mut self, more: bool) {
-        self.reissues.done_at = Some(self.heads()).filter(|_| !more);
+        self.reissues.done_at = (!more).then(|| self.heads());
     }
 }
 

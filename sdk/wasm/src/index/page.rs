@@ -58,7 +58,7 @@ impl Page {
 
     /// One of these rows.
     pub fn of(cache: &Cache, start: &[u8], mut rows: Rows) -> Self {
-        let compressed = lz4_flex::compress_prepend_size(rows.bytes());
+        let compressed = lz4_flex::block::compress_prepend_size(rows.bytes());
         let mut page = Self::read(start, Body::new(&compressed, cache.file()));
         if stays_decompressed(cache, &rows) {
             rows.shrink_to_fit();
@@ -97,7 +97,7 @@ impl Page {
             return Ok(rows);
         }
         let malformed = || IndexError { what: "a saved index page is malformed".to_owned() };
-        let bytes = lz4_flex::decompress_size_prepended(&self.body.bytes()?).ok();
+        let bytes = lz4_flex::block::decompress_size_prepended(&self.body.bytes()?).ok();
         let rows = Arc::new(bytes.and_then(Rows::read).ok_or_else(malformed)?);
         if stays_decompressed(cache, &rows) {
             self.resident.get_or_init(|| Arc::clone(&rows));

@@ -4,7 +4,6 @@
 //! (`cargo verify test it FILTER` builds it first); elsewhere some run in here. With
 //! `RHIZOME_LONG=1` the same tests do more of the same.
 #![expect(clippy::disallowed_methods, reason = "tests own processes, files and the clock")]
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on says so")]
 
 mod adopt;
 mod alone;

@@ -72,7 +72,7 @@ async fn a_lone_device_seals_each_checkpoint_while_it_is_written_to() {
     let laptop = lone_laptop(&world).await;
     laptop.commit("notes/0", json!({})).await;
     let write = async |path: &str| {
-        for n in 0_u64.. {
+        for n in 0..u64::MAX {
             laptop.set(path, json!({ "n": n })).await;
         }
     };

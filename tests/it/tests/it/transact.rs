@@ -198,7 +198,7 @@ async fn a_transaction_is_done_while_its_device_writes_without_a_pause() {
     let db = rhizome.connect(App::new(DEFAULT_APP)).unwrap();
     let typing = async {
         let note = db.collection("notes").unwrap().doc("typed").unwrap();
-        for n in 0_u64.. {
+        for n in 0..u64::MAX {
             note.set(&json!({ "n": n })).await.unwrap();
             tokio::time::sleep(Duration::from_millis(20)).await;
         }

@@ -16,7 +16,6 @@ use rhizome_api::domain::{DomainCertificate, parse_name};
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
 use rhizome_node::Node;
-use rustls::crypto::ring::default_provider;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
@@ -258,7 +257,7 @@ fn remember(node: &Node, name: &str, record: Certificate) {
 fn certified_key(issued: &Issued) -> Option<Arc<CertifiedKey>> {
     let chain = CertificateDer::pem_slice_iter(issued.chain.as_bytes()).collect::<Result<_, _>>();
     let key = PrivateKeyDer::from_pem_slice(issued.key.as_bytes()).ok()?;
-    CertifiedKey::from_der(chain.ok()?, key, &default_provider()).ok().map(Arc::new)
+    CertifiedKey::from_der(chain.ok()?, key, &rhizome_net::crypto_provider()).ok().map(Arc::new)
 }
 
 fn record_key(name: &str) -> Result<String, ApiError> {

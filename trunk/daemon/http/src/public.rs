@@ -34,7 +34,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::ServerConfig;
-use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::server::ResolvesServerCert;
 
 /// Device handshakes from other computers.
@@ -123,7 +122,7 @@ pub fn acceptor(certificates: Arc<dyn ResolvesServerCert>) -> TlsAcceptor {
 }
 
 fn acceptor_for(certificates: Arc<dyn ResolvesServerCert>, protocols: &[&str]) -> TlsAcceptor {
-    let mut config = ServerConfig::builder_with_provider(Arc::new(default_provider()))
+    let mut config = ServerConfig::builder_with_provider(Arc::new(rhizome_net::crypto_provider()))
         .with_safe_default_protocol_versions()
         .expect("ring supports the default TLS versions")
         .with_no_client_auth()

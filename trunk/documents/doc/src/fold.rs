@@ -363,7 +363,7 @@ impl<'a> Fold<'a> {
             && tree.own.is_none_or(|own| own <= self.writer.stamp && self.writer.knows(&own));
         if plain {
             let forgets = new.is_none() && planted(Bug::TombstoneForgotten);
-            tree.own = Some(self.writer.stamp).filter(|_| !forgets);
+            tree.own = (!forgets).then_some(self.writer.stamp);
             record.value = new.cloned();
             return;
         }

@@ -59,23 +59,28 @@ macro_rules! hex_bytes {
 
 hex_bytes!(
     /// A folder within one identity or space. See [`FolderId::of`].
-    FolderId, 16
+    FolderId,
+    16
 );
 hex_bytes!(
     /// A file, across its edits and renames. Random, or else [`FileId::split_from`].
-    FileId, 16
+    FileId,
+    16
 );
 hex_bytes!(
     /// One version of a file. Random, or else [`VersionId::derived`].
-    VersionId, 16
+    VersionId,
+    16
 );
 hex_bytes!(
     /// A pack of derived results. Random.
-    PackId, 16
+    PackId,
+    16
 );
 hex_bytes!(
     /// The SHA-256 of a file's contents.
-    Digest, 32
+    Digest,
+    32
 );
 
 impl FolderId {

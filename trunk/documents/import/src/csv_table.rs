@@ -53,7 +53,7 @@ pub(crate) const EXTENSIONS: [&str; 2] = ["csv", "tsv"];
 
 /// Delimiters that are tried. Of two that fit alike the first is taken: commas stand in prose and
 /// in numbers, too.
-const DELIMITERS: [u8; 4] = [b'\t', b';', b',', b'|'];
+const DELIMITERS: [u8; 4] = *b"\t;,|";
 
 /// Texts that any program exports beside tables, by how they begin.
 const OTHERS: [(&str, &str); 2] = [("BEGIN:VCARD", "a vCard"), ("BEGIN:VCALENDAR", "a calendar")];

@@ -39,7 +39,7 @@ impl Fleet {
     fn upkeep(&self, node: &Node, is_full_round: bool) {
         self.pack_cache.trim();
         let rounds = &self.signals.doubtful_rounds;
-        let is_doubtful = rounds.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok();
+        let is_doubtful = rounds.try_update(Relaxed, Relaxed, |left| left.checked_sub(1)).is_ok();
         // Weak, because a tenant cannot close while it is referenced.
         let open: BTreeMap<String, Weak<Identity>> = node
             .identities()

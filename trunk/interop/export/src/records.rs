@@ -149,7 +149,7 @@ impl Records {
                     })?;
                 let color = self.colors.get(&id).map(String::as_str);
                 let text = writer.finish(name.as_deref());
-                let text = with_settings(&text, Some(&*id).filter(|_| states_id), color);
+                let text = with_settings(&text, states_id.then_some(&*id), color);
                 if added > 0 {
                     let file = format!("{}.ics", name.as_ref().unwrap_or(&collection));
                     write("calendars", &file, &text)?;

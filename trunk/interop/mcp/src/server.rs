@@ -28,7 +28,6 @@ struct Server {
 /// # Errors
 ///
 /// Fails if the app name is invalid, or the client does not complete the handshake.
-#[must_use]
 pub fn serve(config: Config) -> BoxFuture<'static, Result<(), ApiError>> {
     Box::pin(async move {
         let server = Server { authorizer: Arc::new(Authorizer::new(config)?), tools: tools::all() };

@@ -7,10 +7,10 @@ use crate::handles::{Handles, Listing, dots, read_at};
 use crate::platform::{DirBuilderExt, FileExt, OpenOptionsExt, PermissionsExt};
 use crate::{TTL, lock};
 use fuser::{
-    BsdFileFlags, Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation,
-    INodeNo, LockOwner, OpenAccMode, OpenFlags, Owner, RenameFlags, ReplyAttr, ReplyCreate,
-    ReplyData, ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, Request,
-    TimeOrNow, WriteFlags,
+    Errno, FileAttr, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo, LockOwner,
+    Mode, OpenAccMode, OpenFlags, Owner, RenameFlags, ReplyAttr, ReplyCreate, ReplyData,
+    ReplyDirectory, ReplyEmpty, ReplyEntry, ReplyOpen, ReplyStatfs, ReplyWrite, Request,
+    SecurityContext, SetAttr, TimeOrNow, WriteFlags,
 };
 use inodes::Inodes;
 use std::ffi::OsStr;
@@ -22,6 +22,10 @@ use std::time::SystemTime;
 
 /// Leaves out the set-id bits.
 const PERMISSION_BITS: u32 = 0o777;
+
+fn permission_bits(mode: Mode) -> u32 {
+    u32::from(mode.bits()) & PERMISSION_BITS
+}
 
 const BLOCK_BYTES: u32 = 4096;
 const NAME_BYTES_MAX: u32 = 255;
@@ -83,8 +87,8 @@ impl Draft {
         }
     }
 
-    fn set_mode(&self, inode: INodeNo, mode: u32) -> Result<(), Errno> {
-        let permissions = Permissions::from_mode(mode & PERMISSION_BITS);
+    fn set_mode(&self, inode: INodeNo, mode: Mode) -> Result<(), Errno> {
+        let permissions = Permissions::from_mode(permission_bits(mode));
         match self.files.find(|(open, _)| *open == inode) {
             Some(open) => Ok(open.1.set_permissions(permissions)?),
             None => self.at(inode, |path| fs::set_permissions(path, permissions)),
@@ -121,18 +125,8 @@ impl Filesystem for Draft {
         &self,
         request: &Request,
         inode: INodeNo,
-        mode: Option<u32>,
-        _uid: Option<u32>,
-        _gid: Option<u32>,
-        size: Option<u64>,
-        _atime: Option<TimeOrNow>,
-        mtime: Option<TimeOrNow>,
-        _ctime: Option<SystemTime>,
+        SetAttr { mode, size, mtime, .. }: SetAttr,
         handle: Option<FileHandle>,
-        _crtime: Option<SystemTime>,
-        _chgtime: Option<SystemTime>,
-        _bkuptime: Option<SystemTime>,
-        _flags: Option<BsdFileFlags>,
         _kill_suid_gid: bool,
         reply: ReplyAttr,
     ) {
@@ -163,12 +157,13 @@ impl Filesystem for Draft {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _umask: u32,
+        mode: Mode,
+        _umask: Mode,
         _: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
-        let create = |path: &Path| DirBuilder::new().mode(mode & PERMISSION_BITS).create(path);
+        let create = |path: &Path| DirBuilder::new().mode(permission_bits(mode)).create(path);
         reply_entry(self.entry(parent, name, create), reply);
     }
 
@@ -179,6 +174,7 @@ impl Filesystem for Draft {
         name: &OsStr,
         target: &Path,
         _: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyEntry,
     ) {
         let create = |path: &Path| crate::platform::symlink(target, path);
@@ -223,15 +219,16 @@ impl Filesystem for Draft {
         _: &Request,
         parent: INodeNo,
         name: &OsStr,
-        mode: u32,
-        _umask: u32,
-        _flags: i32,
+        mode: Mode,
+        _umask: Mode,
+        _: OpenFlags,
         _kill_suid_gid: bool,
         _: Owner,
+        _: &[SecurityContext<'_>],
         reply: ReplyCreate,
     ) {
         let mut options = File::options();
-        options.read(true).write(true).create_new(true).mode(mode & PERMISSION_BITS);
+        options.read(true).write(true).create_new(true).mode(permission_bits(mode));
         match self.entry(parent, name, |path| options.open(path)) {
             Ok((attributes, file)) => {
                 let handle = self.files.insert((attributes.ino, file));

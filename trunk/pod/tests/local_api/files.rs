@@ -112,7 +112,7 @@ async fn a_file_uploaded_in_parts_is_read_on_another_device() {
 
     let contents: Vec<u8> = (0..2 * PART_BYTES + 7).map(|at| (at % 251) as u8).collect();
     let mut parts = Vec::new();
-    for part in contents.chunks_exact(PART_BYTES) {
+    for part in contents.as_chunks::<PART_BYTES>().0 {
         let stored = here.ask("upload", json!({ "data": BASE64.encode(part) })).await;
         parts.push(stored.unwrap()["part"].take());
     }

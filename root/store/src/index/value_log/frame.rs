@@ -30,16 +30,16 @@ impl Frame {
     /// Unpacks a record of `file`, of either version, whose checksum was verified.
     pub(super) fn from_record(record: Row<'_>, file: u64) -> Result<Self, IndexError> {
         match record {
-            (FRAME_KEY, block) => {
-                lz4_flex::decompress_size_prepended(block).map(Self).map_err(|_| damaged(file))
-            }
+            (FRAME_KEY, block) => lz4_flex::block::decompress_size_prepended(block)
+                .map(Self)
+                .map_err(|_| damaged(file)),
             row => Ok(Self::of(&[row])),
         }
     }
 
     /// The value of the frame's record.
     pub(super) fn compress(&self) -> Vec<u8> {
-        lz4_flex::compress_prepend_size(&self.0)
+        lz4_flex::block::compress_prepend_size(&self.0)
     }
 
     /// The uncompressed size.

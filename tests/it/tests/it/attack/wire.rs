@@ -45,7 +45,7 @@ pub async fn dial_without_certificate(
     at: SocketAddr,
     name: &str,
 ) -> Result<(), Box<dyn std::error::Error>> {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(rhizome_net::crypto_provider());
     let mut tls = rustls::ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .dangerous()

@@ -44,7 +44,7 @@ fn next_frame(records: &mut &[u8]) -> Option<Vec<u8>> {
     assert_eq!(records.split_off_first()?, &0, "a frame has an empty key");
     let length = leb128::read::unsigned(records).ok()? as usize;
     let (block, _checksum) = (records.split_off(..length)?, records.split_off(..4)?);
-    Some(lz4_flex::decompress_size_prepended(block).unwrap())
+    Some(lz4_flex::block::decompress_size_prepended(block).unwrap())
 }
 
 /// What stands below `dir` while its pod runs, without what is read: the number of each file on its

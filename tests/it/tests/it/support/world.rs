@@ -139,7 +139,7 @@ fn free_port() -> SocketAddr {
     loop {
         // In one step: two tests that begin anew at once must not get the same.
         let next = |port| Some(if port + 1 < PORTS.end { port + 1 } else { PORTS.start });
-        let port = PORT.fetch_update(Ordering::SeqCst, Ordering::SeqCst, next).unwrap();
+        let port = PORT.try_update(Ordering::SeqCst, Ordering::SeqCst, next).unwrap();
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         if UdpSocket::bind(address).is_ok() {
             return address;

@@ -5,7 +5,6 @@ use rhizome_node::PodError;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
-use tokio_rustls::rustls::crypto::ring::default_provider;
 use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::{ClientHello, ResolvesServerCert};
@@ -85,7 +84,7 @@ fn load(chain: &Path, key: &Path) -> Result<Arc<CertifiedKey>, PodError> {
     }
     let secret = PrivateKeyDer::from_pem_file(key);
     let secret = secret.map_err(|error| unreadable("tls_key", key, error))?;
-    let certified = CertifiedKey::from_der(certificates, secret, &default_provider());
+    let certified = CertifiedKey::from_der(certificates, secret, &rhizome_net::crypto_provider());
     certified.map(Arc::new).map_err(|error| {
         invalid("tls_key", format!("cannot use {} with the certificate: {error}", key.display()))
     })

@@ -162,7 +162,7 @@ fn open_over(
     let ((since, has_mark), fence) = (read_mark(&*index)?, Fence::default());
     let Segmented { journal, report, blocks, had_damage } =
         open_segments(&folder, disk, since, &fence, hosted)?;
-    match Some(blocks).filter(|_| !report.restarted) {
+    match (!report.restarted).then_some(blocks) {
         Some(blocks) => blocks.fold(since, &*index, &mut engine, &journal)?,
         None => engine = opened(&home, hosted, &*index, &journal)?,
     }

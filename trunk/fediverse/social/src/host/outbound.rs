@@ -175,7 +175,7 @@ impl Client {
 
     async fn send(&self, url: &Url, request: Request<Vec<u8>>) -> Result<Reply, Failure> {
         let spend = |left: &AtomicUsize| {
-            left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(1))
+            left.try_update(Ordering::Relaxed, Ordering::Relaxed, |it| it.checked_sub(1))
         };
         if self.budget.as_deref().is_some_and(|left| spend(left).is_err()) {
             return Err(Failure::Transient("the limit of requests is reached".to_owned()));

@@ -53,8 +53,7 @@ impl World {
     /// Ends all faults except wrong clocks.
     pub fn heal(&mut self) {
         self.faulty = false;
-        for index in 0..HOST {
-            let device = &mut self.devices[index];
+        for device in &mut self.devices[..HOST] {
             (device.mounted, device.online, device.incomplete) = (true, true, false);
             (device.disk_full, device.pod_full) = (false, false);
             let files = device.volume.flush();

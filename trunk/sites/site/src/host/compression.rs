@@ -138,7 +138,8 @@ pub(super) fn trailer(checksum: u32, length: u64) -> Vec<u8> {
 
 fn encode(content: &[u8]) -> Option<Vec<u8>> {
     if content.len() >= SAMPLED_BYTES_MIN {
-        let starts = content.chunks_exact(SAMPLE_STRIDE_BYTES).map(|it| &it[..SAMPLE_BYTES]);
+        let starts =
+            content.as_chunks::<SAMPLE_STRIDE_BYTES>().0.iter().map(|it| &it[..SAMPLE_BYTES]);
         deflate(&starts.collect::<Vec<_>>().concat())?;
     }
     let blocks = deflate(content)?;

@@ -21,7 +21,7 @@ impl Failing {
 
     fn answers(&self) -> Result<(), IndexError> {
         let take = |left: usize| left.checked_sub(1);
-        let taken = self.left.fetch_update(Ordering::SeqCst, Ordering::SeqCst, take);
+        let taken = self.left.try_update(Ordering::SeqCst, Ordering::SeqCst, take);
         taken.map(drop).map_err(|_| IndexError { what: "no space left".to_owned() })
     }
 }
