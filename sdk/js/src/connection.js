@@ -3,7 +3,7 @@
 import { RhizomeError } from './error.js';
 import { devServer } from './neighbours.js';
 
-/** States of a `WebSocket`, which Node 20 does not name. */
+/** States of a `WebSocket`. */
 const CONNECTING = 0;
 export const OPEN = 1;
 export const CLOSED = 3;
@@ -74,7 +74,7 @@ function dial(address, path) {
   if (server?.reaches?.(address)) return server.dial(address);
   if (typeof WebSocket !== 'function') {
     const message = 'cannot connect to the pod: this version of Node has no WebSocket';
-    const hint = 'use Node 22 or later, or run node --experimental-websocket';
+    const hint = 'use Node 26 or later';
     throw new RhizomeError({ code: 'unimplemented', id: 'RZ-0005', message, hint });
   }
   // Older browsers take no address of a page.

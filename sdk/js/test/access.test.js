@@ -256,7 +256,7 @@ test('a program waits for a pod that does not run yet, and the first app opens i
     const access = await requestAccess(asked);
     console.log(access.may('todos'));
     access.close();`;
-  const options = ['--experimental-websocket', '--input-type=module', '--eval', source];
+  const options = ['--input-type=module', '--eval', source];
   const program = ending(spawn(process.execPath, options, { stdio: ['ignore', 'pipe', 'ignore'] }));
   t.after(() => program.kill());
   const ended = once(program, 'exit');

@@ -314,9 +314,8 @@ test('what another device wrote has no pending writes, though it has no place ye
 
 /** Runs a program on a device's folder; `says` waits for one of its lines. */
 function run(t, folder, ...what) {
-  const options = ['--experimental-websocket', ...what];
   const stdio = ['ignore', 'pipe', 'inherit'];
-  const program = ending(spawn(process.execPath, options, { stdio }));
+  const program = ending(spawn(process.execPath, what, { stdio }));
   t.after(() => {
     program.kill();
     rmSync(folder, { recursive: true, force: true });

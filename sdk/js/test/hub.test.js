@@ -72,8 +72,8 @@ test('the cloud peer serves a space without its creator, also after a restart', 
   for (const open of [phone, friend, hub]) await open.close();
 
   delete globalThis[Symbol.for('@rhizome/sdk/dev')];
-  await t.test('joining without WebSockets names the flag that Node 20 needs', async () => {
+  await t.test('joining without WebSockets names the required version of Node', async () => {
     delete globalThis.WebSocket;
-    await assert.rejects((await Rhizome.open()).spaces.join(link), { message: /no WebSocket/, hint: /--experimental-websocket/ });
+    await assert.rejects((await Rhizome.open()).spaces.join(link), { message: /no WebSocket/, hint: /Node 26/ });
   });
 });

@@ -122,7 +122,7 @@ fn job(name: String, root: &Path, options: Options) -> Job {
     let timeout = if options.long { "--test-timeout=3600000" } else { "--test-timeout=300000" };
     let path = root.join(&name);
     let step = test_runner("node", root)
-        .with(&["--experimental-websocket", "--test", timeout, &path.to_string_lossy()])
+        .with(&["--test", timeout, &path.to_string_lossy()])
         .set("RHIZOME_RUN_DIR", run_folder(root))
         .within(if name.starts_with(FOLDER) { FOLDER } else { "" });
     let is_online = std::fs::read_to_string(path).is_ok_and(|text| text.contains(NEEDS_NETWORK));

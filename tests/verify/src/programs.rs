@@ -11,11 +11,10 @@ use std::path::{Path, PathBuf};
 const CHECKS: [&str; 5] = ["unit", "it", "browsers", "hosting", "release"];
 
 /// The name that tests use, the conda-forge package, and the executable in it.
-const CONDA: [(&str, &str, &str); 5] = [
+const CONDA: [(&str, &str, &str); 4] = [
     ("actionlint", "actionlint", "actionlint"),
     ("ipfs", "kubo>=0.40", "ipfs"),
     ("minio", "minio-server>=2025", "minio"),
-    ("node22", "nodejs=22", "node"),
     ("rclone", "rclone>=1.70", "rclone"),
 ];
 

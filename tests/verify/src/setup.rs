@@ -51,7 +51,7 @@ impl Missing {
         (!names.is_empty()).then(|| Outcome::Skipped { why: format!("needs {}", names.join(", ")) })
     }
 
-    /// Lists each missing tool, and one command line that installs them all.
+    /// Lists each missing tool, and one command line for those that a command installs.
     fn report(&self, checks: &[&Check]) -> String {
         let (mut text, mut packages, mut commands) = (String::new(), Vec::new(), Vec::new());
         for tool in &self.0 {
@@ -61,10 +61,14 @@ impl Missing {
             match tool.installer() {
                 Installer::Apt(names) => packages.push(names),
                 Installer::Command(step) => commands.push(step.to_string()),
+                Installer::Download(page) => text += &format!("  Download it from {page}\n"),
             }
         }
         if !packages.is_empty() {
             commands.insert(0, format!("sudo apt-get install {}", packages.join(" ")));
+        }
+        if commands.is_empty() {
+            return text;
         }
         text += "Install with (Debian 13; for other systems see docs/development.md):\n";
         format!("{text}  {}\n", commands.join(" && "))
@@ -81,13 +85,14 @@ mod tests {
     }
 
     #[test]
-    fn one_command_installs_every_missing_tool() {
+    fn the_report_says_how_to_install_every_missing_tool() {
         let missing = Missing(vec![Tool::WasmTarget, Tool::Node, Tool::Chromium]);
         let report = missing.report(&[check("js"), check("browsers")]);
         assert!(report.contains("Missing: Chromium (needed by browsers)\n"), "{report}");
+        assert!(report.contains("browsers)\n  Download it from https://nodejs.org\n"), "{report}");
         assert_eq!(
             report.lines().last().unwrap().trim(),
-            "sudo apt-get install nodejs npm chromium && rustup target add wasm32-unknown-unknown"
+            "sudo apt-get install chromium && rustup target add wasm32-unknown-unknown"
         );
     }
 

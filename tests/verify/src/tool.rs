@@ -4,8 +4,8 @@ use crate::step::{Step, stdout};
 use crate::web;
 use std::path::Path;
 
-/// The oldest Node.js that runs Vite and ESLint.
-const NODE_VERSION_MIN: (u32, u32) = (20, 19);
+/// The oldest supported major version of Node.js.
+const NODE_VERSION_MIN: u32 = 26;
 
 const CHROMIUM_NAMES: [&str; 3] = ["chromium", "chromium-browser", "google-chrome"];
 
@@ -32,17 +32,18 @@ pub enum Installer {
     Command(Step),
     /// From these Debian packages.
     Apt(&'static str),
+    /// From this page, because Debian's version is too old.
+    Download(&'static str),
 }
 
 impl Tool {
     /// The name in messages.
     pub fn name(self) -> String {
-        let (major, minor) = NODE_VERSION_MIN;
         match self {
             Self::Rustfmt => "rustfmt".to_owned(),
             Self::Clippy => "Clippy".to_owned(),
             Self::WasmTarget => format!("the {} target", web::TARGET),
-            Self::Node => format!("Node.js {major}.{minor} or newer with npm"),
+            Self::Node => format!("Node.js {NODE_VERSION_MIN} or newer with npm"),
             Self::Packages(folder) => format!("the npm packages of {folder}"),
             Self::Chromium => "Chromium".to_owned(),
             Self::FirefoxAndWebKit => "Firefox and WebKit".to_owned(),
@@ -86,7 +87,7 @@ impl Tool {
             Self::Rustfmt => command("rustup", &["component", "add", "rustfmt"]),
             Self::Clippy => command("rustup", &["component", "add", "clippy"]),
             Self::WasmTarget => command("rustup", &["target", "add", web::TARGET]),
-            Self::Node => Installer::Apt("nodejs npm"),
+            Self::Node => Installer::Download("https://nodejs.org"),
             Self::Packages(folder) => command(
                 "npm",
                 &["ci", "--prefix", folder, "--include=dev", "--ignore-scripts", "--no-audit"],
@@ -102,9 +103,8 @@ impl Tool {
     }
 }
 
-fn node_version(text: &str) -> Option<(u32, u32)> {
-    let mut parts = text.strip_prefix('v')?.split('.');
-    Some((parts.next()?.parse().ok()?, parts.next()?.parse().ok()?))
+fn node_version(text: &str) -> Option<u32> {
+    text.strip_prefix('v')?.split_once('.')?.0.parse().ok()
 }
 
 /// npm writes its hidden lockfile last, so an interrupted installation has none.
@@ -121,8 +121,8 @@ mod tests {
     #[test]
     fn node_versions_compare_as_numbers() {
         let suffices = |text| node_version(text) >= Some(NODE_VERSION_MIN);
-        assert_eq!(["v20.19.0", "v24.1.0"].map(suffices), [true; 2]);
-        assert_eq!(["v20.9.0", "v18.20.4", ""].map(suffices), [false; 3]);
+        assert_eq!(["v26.0.0", "v100.1.0"].map(suffices), [true; 2]);
+        assert_eq!(["v25.9.0", "v8.20.4", ""].map(suffices), [false; 3]);
     }
 
     #[test]

@@ -23,7 +23,7 @@ pub(crate) fn check() -> Result<(), ApiError> {
     let missing = option_env!("RHIZOME_CONSOLE_MISSING");
     let Some(cause) = missing.filter(|_| development_dir().is_none()) else { return Ok(()) };
     let message = format!("this program was built without the web console: {cause}");
-    let hint = "rhizome stop, then build again with Node.js 20 or later, npm and network access";
+    let hint = "rhizome stop, then build again with Node.js 26 or later, npm and network access";
     Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
 }
 

@@ -1,4 +1,4 @@
-// Imports TypeScript modules, which Node 20 cannot run directly.
+// Imports the app's modules through a bundle, because Node cannot load their JSX and styles.
 
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';

@@ -46,7 +46,7 @@ pub(super) async fn perform(args: DevArgs, context: &Context) -> Result<Exit, Ap
             Problem::PRECONDITION,
             "cannot start the dev server: Node is not installed",
         );
-        return Err(error.hint("install Node 20 or later from https://nodejs.org"));
+        return Err(error.hint("install Node 26 or later from https://nodejs.org"));
     }
     Err(ApiError::new(Problem::INTERNAL, "cannot start Node").caused_by(&error))
 }

@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { nightly } from '../../../../sdk/js/test/support/long.js';
 import { linkDevice } from '../../../hosting/admin/test/support.js';
 import { TIMEOUT_MS, until } from '../../../console/test/pod.js';
-import { MIB, addTenant, bytesOf, cidOf, fetchCar, fetchFile, missing, publish, refused, startHost, statusOf } from './support.js';
+import { MIB, addTenant, bytesOf, cidOf, fetchCar, fetchFile, publish, refused, startHost, statusOf } from './support.js';
 
 const [PAGE, VIDEO] = ['<h1>Hello</h1>', randomBytes(2.5 * MIB)];
 const [RAW, CAR] = ['application/vnd.ipld.raw', 'application/vnd.ipld.car'];
@@ -116,7 +116,7 @@ test('the gateway', async (t) => {
     assert.ok('/ipfs/gateway' in (await (await get('/.well-known/libp2p/protocols')).json()));
   });
 
-  await t.test('Helia reads by CID and by name', { skip: nightly || missing('node22') }, async () => {
+  await t.test('Helia reads by CID and by name', { skip: nightly }, async () => {
     const routers = [host.url];
     const ok = (code, body) => RegExp(`^${code} ${hash('sha256', body)}$`);
     const car = await bytesOf(await get(`/ipfs/${cidOf(PAGE)}?format=car`));
@@ -129,7 +129,7 @@ test('the gateway', async (t) => {
       [{ url: `ipns://${key}/`, routers }, ok(200, PAGE)],
     ];
     const args = [fileURLToPath(new URL('helia.js', import.meta.url)), JSON.stringify(cases.map(([one]) => one))];
-    const results = JSON.parse((await promisify(execFile)('node22', args, { timeout: TIMEOUT_MS })).stdout);
+    const results = JSON.parse((await promisify(execFile)(process.execPath, args, { timeout: TIMEOUT_MS })).stdout);
     cases.forEach(([, expected], index) => assert.match(results[index], expected));
   });
 

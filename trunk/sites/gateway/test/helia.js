@@ -1,4 +1,4 @@
-// Reads URLs with @helia/verified-fetch, and prints each status and hash. Needs Node 22.
+// Reads URLs with @helia/verified-fetch, and prints each status and hash.
 // The client has no libp2p stack and no default servers: it contacts only those given here.
 
 import { withHTTP } from '@helia/http';

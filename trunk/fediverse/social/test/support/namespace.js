@@ -1,4 +1,4 @@
-// Runs a script again under Node 22, in a network namespace that has only loopback.
+// Runs a script again in a network namespace that has only loopback.
 
 import assert from 'node:assert/strict';
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
@@ -17,7 +17,7 @@ const ENTER = `ip link set lo up
 mount --bind "$0/hosts" /etc/hosts
 mount --bind "$0/nsswitch.conf" /etc/nsswitch.conf
 mount --bind "$0/ca.pem" /etc/ssl/certs/ca-certificates.crt
-exec node22 "$@"`;
+exec "$@"`;
 
 export function missing(...tools) {
   const name = tools.find((tool) => spawnSync('sh', ['-c', 'command -v "$0"', tool]).status !== 0);
@@ -30,7 +30,7 @@ export async function isolate(...tools) {
     assert.deepEqual(Object.keys(networkInterfaces()), ['lo']);
     return false;
   }
-  const reason = missing('unshare', 'ip', 'openssl', 'node22', ...tools);
+  const reason = missing('unshare', 'ip', 'openssl', ...tools);
   if (reason) return reason;
   if (spawnSync('unshare', ['-Urnm', 'ip', 'link', 'set', 'lo', 'up']).status !== 0) return 'network namespaces are not permitted';
   const folder = await folderWith('namespace', { hosts: '127.0.0.1 localhost\n', 'nsswitch.conf': 'hosts: files\n' });
@@ -38,7 +38,7 @@ export async function isolate(...tools) {
   const inherited = Object.entries(process.env).filter(([name]) => !/proxy|^SSL_|_CA_/i.test(name));
   const trust = { SSL_CERT_FILE: ca, NODE_EXTRA_CA_CERTS: ca, REQUESTS_CA_BUNDLE: ca };
   const env = { ...Object.fromEntries(inherited), ...trust, RHIZOME_NAMESPACE: folder };
-  const args = ['-Urnm', 'sh', '-ec', ENTER, folder, ...process.execArgv, ...process.argv.slice(1)];
+  const args = ['-Urnm', 'sh', '-ec', ENTER, folder, process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   const child = spawn('unshare', args, { env, stdio: 'inherit' });
   process.once('exit', () => child.kill());
   const [code] = await once(child, 'exit');
