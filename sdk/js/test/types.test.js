@@ -47,7 +47,7 @@ test("the package's own API has types, and so has the alias of the guide", { ski
 });
 
 test('a misspelt field does not compile, also with `moduleResolution: node`', { skip }, (t) => {
-  const options = { moduleResolution: 'node', skipLibCheck: true };
+  const options = { moduleResolution: 'node', ignoreDeprecations: '6.0', skipLibCheck: true };
   const paths = { vue: [here('../node_modules/vue')] };
   assert.equal(compiled(t, paths, { file: 'schema.ts', name: '@rhizome/sdk', options }), '');
 });

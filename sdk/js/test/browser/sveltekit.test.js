@@ -18,19 +18,21 @@ const skip = program ? false : 'no Chromium';
 const MODULES = fileURLToPath(new URL('../../node_modules', import.meta.url));
 const VITE = join(MODULES, 'vite/bin/vite.js');
 
+const viteConfig = (options = '') => `import { rhizome } from '@rhizome/sdk/vite';
+  import adapter from '@sveltejs/adapter-static';
+  import { sveltekit } from '@sveltejs/kit/vite';
+  export default { plugins: [sveltekit(${options}), rhizome()], server: { fs: { allow: [${JSON.stringify(MODULES)}] } } };`;
+
 const APP = {
   'package.json': '{ "name": "notes", "type": "module" }',
-  'svelte.config.js': 'export default {};',
-  'vite.config.js': `import { rhizome } from '@rhizome/sdk/vite';
-    import { sveltekit } from '@sveltejs/kit/vite';
-    export default { plugins: [sveltekit(), rhizome()], server: { fs: { allow: [${JSON.stringify(MODULES)}] } } };`,
+  'vite.config.js': viteConfig(),
   'src/app.html': '<!doctype html><html><head>%sveltekit.head%</head><body><div>%sveltekit.body%</div></body></html>',
   // It opens the pod as early as an app can.
   'src/lib/db.js': `import { Rhizome } from '@rhizome/sdk';
     export const opening = import.meta.env.SSR ? undefined : Rhizome.open('notes');`,
   'src/routes/+page.svelte': `<script>
       import { onMount } from 'svelte';
-      import { opening } from '$lib/db.js';
+      import { opening } from '../lib/db.js';
       let notes = $state();
       let count = $state();
       onMount(async () => {
@@ -137,8 +139,7 @@ test('a build that renders on a server loads without it, and caches nothing pers
 
 test('a static build below a path brings its visited pages into a new version', { skip: nightly || skip }, async (t) => {
   const folder = project(t, {
-    'svelte.config.js': `import adapter from '@sveltejs/adapter-static';
-      export default { kit: { adapter: adapter({ pages: 'site/app' }), paths: { base: '/app' } } };`,
+    'vite.config.js': viteConfig("{ adapter: adapter({ pages: 'site/app' }), paths: { base: '/app' } }"),
     'src/routes/+layout.js': 'export const prerender = true;',
   });
   await build(folder);
