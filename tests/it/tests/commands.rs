@@ -4,17 +4,15 @@
 //! error, and nothing is done.
 #![expect(clippy::disallowed_methods, reason = "test: reads pages and starts the binary")]
 
+#[path = "it/support/program.rs"]
+mod program;
+
+use program::binary;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 fn top() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap().to_owned()
-}
-
-/// The binary lies beside the folder of this test.
-fn binary() -> PathBuf {
-    let test = std::env::current_exe().unwrap();
-    test.ancestors().nth(2).unwrap().join(format!("rhizome{}", std::env::consts::EXE_SUFFIX))
 }
 
 fn pages(folder: &Path, found: &mut Vec<PathBuf>) {

@@ -8,6 +8,7 @@ pub mod folder;
 pub mod minio;
 mod people;
 pub mod pin_blocks;
+mod program;
 mod small_disk;
 mod world;
 
@@ -17,8 +18,9 @@ pub use people::{
     add_peer, add_peer_unsettled, agree, begin_join, export, household, laptop_and_phone, link,
     lone_laptop, show_code, three_that_order, try_link,
 };
+pub use program::binary;
 pub use small_disk::SmallDisk;
-pub use world::{Node, PATIENCE, World, binary, is_long, rhizome, until};
+pub use world::{Node, PATIENCE, World, is_long, rhizome, until};
 
 /// A file or folder among the fixtures beside the repository. Says so if it is not there.
 pub fn shared(fixture: &str) -> Option<std::path::PathBuf> {

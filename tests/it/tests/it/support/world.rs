@@ -5,6 +5,7 @@
 
 use super::client::{Client, Events};
 use super::delays::packet_delay;
+use super::program::binary;
 use super::small_disk::SmallDisk;
 use rhizome_api::{ApiError, Empty, Method, PodPing, PodStop, socket_path};
 use rhizome_net::Cable;
@@ -367,15 +368,6 @@ impl Drop for Node {
             Running::No => {}
         }
     }
-}
-
-/// The `rhizome` binary of the same build. `cargo verify it` builds it before the tests run.
-pub fn binary() -> PathBuf {
-    let test = std::env::current_exe().unwrap();
-    let binary = test.parent().unwrap().parent().unwrap().join("rhizome");
-    let binary = binary.with_extension(std::env::consts::EXE_EXTENSION);
-    assert!(binary.exists(), "no {}: run `cargo build`", binary.display());
-    binary
 }
 
 /// A command for the pod that runs in a folder; what it says to people is kept.
