@@ -95,7 +95,7 @@ test('VueFire bundles with the package installed as `firebase`, and follows a co
   const folder = emptyFolder(t);
   mkdirSync(join(folder, 'node_modules'));
   symlinkSync(here('..'), join(folder, 'node_modules/firebase'), 'dir');
-  symlinkSync(here('../node_modules/vue'), join(folder, 'node_modules/vue'), 'dir');
+  for (const name of ['vue', 'vue-demi']) symlinkSync(here(`../node_modules/${name}`), join(folder, 'node_modules', name), 'dir');
   cpSync(here('../node_modules/vuefire'), join(folder, 'node_modules/vuefire'), { recursive: true });
   const main = join(folder, 'main.mjs');
   writeFileSync(main, "export * from 'vuefire';\nexport { createApp, effectScope, watch } from 'vue';");
