@@ -154,8 +154,8 @@ fn open_over(
 ) -> Result<(Arc<Identity>, NoticeReceiver), OpenIdentityError> {
     let (genesis, meta, integrity) = (home.genesis()?, home.meta()?, Integrity::new(&home));
     let hosted = rows.is_some() && !home.is_space();
-    let (identity, keys) = (genesis.identity_id(), keys_of(&home, &genesis, hosted)?);
     let (folder, arrival) = open_folder(&home, &meta, hosted)?;
+    let (identity, keys) = (genesis.identity_id(), keys_of(&home, &genesis, hosted)?);
     let (index, renewal) = open_index(rows, &folder, failures, &integrity)?;
     go_on_doubting(handover.and_then(|one| one.missing_tail.clone()), &*index)?;
     let mut engine = open_engine(keys, genesis, &*index)?;
@@ -404,6 +404,7 @@ fn known_devices(home: &IdentityHome) -> BTreeSet<DeviceId> {
 }
 
 /// A cloud peer signs and opens nothing; a device of the identity reads.
+/// Lock the folder first: a device that is added again replaces its keys under that lock.
 fn keys_of(home: &IdentityHome, genesis: &Genesis, hosted: bool) -> Result<ReplicaKeys, HomeError> {
     let device = home.keys()?.device;
     Ok(if hosted {
@@ -447,4 +448,28 @@ fn open_segments(
     // A host has no documents to apply during a sync.
     let journal = if hosted { journal } else { journal.with_overlapped_syncs() };
     Ok(Segmented { journal, report, blocks: found, had_damage })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Node, PodOptions};
+    use rhizome_identity::DeviceKind;
+
+    /// Keys that are read before the lock may be replaced before the replica uses them.
+    #[tokio::test(flavor = "multi_thread")]
+    async fn the_keys_are_not_read_while_another_holds_the_folder() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = PodOptions { dir: dir.path().to_owned(), ..PodOptions::default() };
+        let node = Node::start(options, |_, _| ()).await.unwrap();
+        let holder = node.create_identity("Ana", "laptop", DeviceKind::Laptop).unwrap();
+        for name in ["keys", "keys.copy"] {
+            std::fs::remove_file(holder.home.dir().join(name)).unwrap();
+        }
+        let error = open(&holder.home, None, None, None, &node.tasks()).err().unwrap();
+        assert!(
+            matches!(error, OpenIdentityError::Folder(FolderError::Locked { .. })),
+            "{error:?}"
+        );
+    }
 }
