@@ -36,9 +36,7 @@ pub(crate) async fn intercept(identity: &Arc<Identity>, peer: DeviceId, message:
     if identity.hosted {
         return false;
     }
-    if identity.file_cache.transit.take(peer, message) {
-        return true;
-    }
+    identity.file_cache.transit.observe(peer, message);
     if identity.file_cache.source.get().is_none() {
         return false;
     }

@@ -1,6 +1,7 @@
 //! Fetches blocks from peers without storing them, for a pod that has no room.
 //!
-//! The requests and their answers bypass the replica, which would store the blocks.
+//! The requests bypass the replica, so it does not store the blocks. It still receives every
+//! response: a host sends a block once if the replica requested it at about the same time.
 
 use crate::Identity;
 use rhizome_api::ApiError;
@@ -35,23 +36,16 @@ pub(super) struct Transit {
 }
 
 impl Transit {
-    /// Passes a peer's answer to those who wait for it. Returns whether nobody else needs it.
-    pub(super) fn take(&self, peer: DeviceId, message: &Message) -> bool {
-        let mut waiting = lock(&self.waiting);
-        let mut answer = |cid: Cid, bytes: Option<&[u8]>| {
-            let replies = waiting.remove(&(peer, cid)).unwrap_or_default();
-            let sent = replies.into_iter().map(|it| it.send(bytes.map(<[u8]>::to_vec)));
-            sent.filter(Result::is_ok).count() > 0
+    /// Copies a peer's response to the requests that wait for it.
+    pub(super) fn observe(&self, peer: DeviceId, message: &Message) {
+        let answer = |cid: Cid, bytes: Option<&[u8]>| {
+            let replies = lock(&self.waiting).remove(&(peer, cid)).unwrap_or_default();
+            replies.into_iter().for_each(|reply| drop(reply.send(bytes.map(<[u8]>::to_vec))));
         };
         match message {
-            Message::Blocks { blocks } if !blocks.is_empty() => {
-                blocks.iter().filter(|(cid, bytes)| !answer(*cid, Some(bytes))).count() == 0
-            }
-            Message::Lacks { cids } => {
-                cids.iter().for_each(|cid| _ = answer(*cid, None));
-                false
-            }
-            _ => false,
+            Message::Blocks { blocks } => blocks.iter().for_each(|it| answer(it.0, Some(&it.1))),
+            Message::Lacks { cids } => cids.iter().for_each(|cid| answer(*cid, None)),
+            _ => {}
         }
     }
 
@@ -154,4 +148,44 @@ async fn ask(
         found.extend(bytes.filter(is_intact).map(|bytes| (*cid, bytes)));
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::peers::session::takes;
+    use crate::{Node, PodOptions};
+    use rhizome_block::Block;
+    use std::pin::pin;
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn one_response_serves_both_a_read_and_the_replica() {
+        let dir = tempfile::tempdir().unwrap();
+        let options = PodOptions { dir: dir.path().to_owned(), ..PodOptions::default() };
+        let node = Node::start(options, |_, _| ()).await.unwrap();
+        let identity = node.create_identity("mine", "laptop", DeviceKind::Laptop).unwrap();
+        let (handle, peer) = (identity.handle.clone(), identity.handle.device);
+        let (outbox, _queue) = tokio::sync::mpsc::channel(999);
+        handle.peer_up(peer, 1, outbox, None).await.unwrap();
+
+        let (shared, read_only) = (Block::raw(vec![1; 100]), Block::raw(vec![2; 100]));
+        let mut stored = pin!(handle.want(vec![shared.cid]));
+        tokio::select! {
+            biased;
+            _ = &mut stored => panic!("the block has not arrived yet"),
+            looked = handle.look(|_, _| ()) => looked.unwrap(),
+        }
+        let reads = identity.file_cache.transit.register(peer, &[read_only.cid, shared.cid]);
+        for (block, read) in [&read_only, &shared].into_iter().zip(reads) {
+            let message = Message::Blocks { blocks: vec![(block.cid, block.bytes.clone().into())] };
+            assert!(takes(&node, &identity, peer, (&message, block.bytes.len())).await);
+            handle.peer_said(peer, 1, message).await.unwrap();
+            assert_eq!(read.await.unwrap().as_ref(), Some(&block.bytes));
+        }
+        stored.await.unwrap();
+        assert_eq!(handle.block(shared.cid).await.unwrap(), Some(shared.bytes));
+        assert_eq!(handle.block(read_only.cid).await.unwrap(), None);
+        drop(identity);
+        node.stop().await;
+    }
 }
