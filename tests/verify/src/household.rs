@@ -10,7 +10,7 @@ use std::path::Path;
 const FOLDER: &str = "trunk/cli/test/household";
 
 /// The scripts of the default run. Nightly runs have all.
-const SCRIPTS: [&str; 18] = [
+const SCRIPTS: [&str; 19] = [
     "corrupt-only-copy",
     "delete-calendar",
     "evicted-backup",
@@ -25,6 +25,7 @@ const SCRIPTS: [&str; 18] = [
     "old-directory",
     "old-directory-expired",
     "replace",
+    "replace-voter",
     "reports",
     "select-unsaved",
     "vault-overlap",

@@ -7,7 +7,12 @@ const askEach = (pods, method, body = {}) => Promise.all(pods.map((pod) => pod.a
 const assertSame = (values) => values.forEach((value) => assert.deepEqual(value, values[0]));
 
 /** Waits until devices of one identity and its cloud peers are connected, and agree on the order. */
-export function settled(...pods) {
+export const settled = (...pods) => awaitOrder(pods, { hostMustVote: true });
+
+/** Like `settled`, but the cloud peers need no vote. */
+export const agreed = (...pods) => awaitOrder(pods, { hostMustVote: false });
+
+function awaitOrder(pods, { hostMustVote }) {
   return passes('the pods are connected and agree', async () => {
     const all = await askEach(pods, 'status');
     const ids = all.map(({ devices }) => devices[0].id);
@@ -19,7 +24,8 @@ export function settled(...pods) {
       // Devices with a cloud peer need no path to each other.
       const peers = hosts.length > 0 ? hosts : others;
       assert.ok(peers.every((peer) => peer.connected && peer.holds_all), state);
-      assert.ok(hosts.length === 0 || hosts.some(({ name }) => order.voters.includes(name)), state);
+      const hostVotes = hosts.some(({ name }) => order.voters.includes(name));
+      assert.ok(!hostMustVote || hosts.length === 0 || hostVotes, state);
       assert.ok(order.committed_all && order.applied === order.index, state);
     }
     assertSame(all.map(({ order }) => [order.generation, order.index, order.voters.toSorted()]));

@@ -78,6 +78,7 @@ export class World {
       await pod.addHost(await this.invitation(pod.person), '--yes');
     }
     await link(laptop, desktop);
+    await settled(laptop, desktop);
     await run(laptop, 'space create', SPACE);
     await this.inviteBen();
     const created = new Set();
@@ -165,7 +166,6 @@ export async function link(admin, pod) {
   const [{ digits }, { session }] = [await joining('digits'), await offer('asking')];
   await admin.ask('device.link.confirm', { session, digits });
   await Promise.all([offer('done'), joining('done')]);
-  await settled(admin, pod);
 }
 
 function addFolder(pod, area) {
