@@ -169,9 +169,11 @@ fn nothing_that_is_kept_does_harm_in_any_target() {
 #[test]
 fn bytes_that_are_nothing_pass_no_door() {
     for (name, run) in TARGETS {
-        for bytes in [&[][..], &[0xff; 64], b"no format of ours"] {
+        for bytes in [&[0xff; 64][..], b"no format of ours"] {
             assert_eq!(run(bytes), 0, "{name}: {bytes:?}");
         }
+        // An empty file has no location, so a link serves it unchanged.
+        assert_eq!(run(&[]), u32::from(*name == "location"), "{name}");
         // A zero byte is the number 0 in DAG-CBOR, which is a valid IPFS block.
         assert_eq!(run(&[0]), u32::from(*name == "ipfs"), "{name}");
     }
