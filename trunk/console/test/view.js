@@ -101,6 +101,12 @@ export class Dialog extends View {
     return this.#tab.dialog(title);
   }
 
+  /** A dialog's `close` event comes a frame after the click, and may then change the address. */
+  async click(...names) {
+    await super.click(...names);
+    await this.page.locator('dialog:not([open])').first().waitFor({ state: 'detached' });
+  }
+
   audit(name) {
     return this.#tab.audit(name, this);
   }
