@@ -11,6 +11,8 @@
 //! Cloud peers never meet, so one does not wait for another: what that has of it came through a
 //! device, which is heard. Where one is neither heard nor waited for, only the other may remember.
 //!
+//! In a space, members' devices sync through the voter and may never meet, so only it is awaited.
+//!
 //! Who is lost for good is never met. What a reform begins that was signed here since is no place
 //! where something was placed before: there this device orders, however much it doubts.
 
@@ -131,6 +133,9 @@ impl Damage {
         let is_asked = |id: &DeviceId| tail.heard.contains(id) || witnesses.contains(id);
         if is_host(&me) && members.carriers().all(|id| is_asked(&id)) {
             witnesses.retain(|id| !is_host(id));
+        }
+        if state.space().is_some() && !is_host(&me) && !state.voters().contains(&me) {
+            witnesses.retain(|id| state.voters().contains(id));
         }
         witnesses
     }

@@ -102,3 +102,22 @@ fn a_reform_restores_enrollments_before_the_removal_that_they_raced() {
     assert_eq!(world.effective(lagging), ["dependency", "dependent"]);
     assert!(!world.state(lagging).is_live(&world.id(racer)));
 }
+
+#[test]
+fn a_device_in_doubt_waits_for_the_voter_and_only_the_voter_waits_for_members() {
+    let (mut world, _) = hosted();
+    let ben = world.join(Role::Writer);
+    world.disconnect(FOUNDER, HOST);
+    world.reopen_in_doubt(FOUNDER, &[]);
+    assert_eq!(world.nodes[FOUNDER].replica.tail_witnesses(), [world.id(HOST)].into());
+    world.connect(FOUNDER, HOST);
+    world.settle();
+    assert_eq!(world.nodes[FOUNDER].replica.missing_tail_row(), None);
+
+    world.disconnect(FOUNDER, HOST);
+    world.disconnect(ben.at, HOST);
+    world.reopen_in_doubt(HOST, &[]);
+    world.connect(FOUNDER, HOST);
+    world.settle();
+    assert_eq!(world.nodes[HOST].replica.tail_witnesses(), [world.id(ben.at)].into());
+}
