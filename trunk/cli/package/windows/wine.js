@@ -12,6 +12,8 @@ export const BUILT = resolve(ROOT, process.env.CARGO_TARGET_DIR ?? 'target', 'wi
 export const PROFILE = String.raw`C:\users\ana`;
 export const PROGRAMS = String.raw`${PROFILE}\AppData\Local\Programs\Rhizome`;
 
+const TIMEOUT_MS = 10 * 60_000;
+
 export class Wine {
   // The container of `prepare.sh` can write only below /tmp.
   #top = mkdtempSync('/tmp/rhizome-wine-');
@@ -106,7 +108,8 @@ export class Wine {
       WINEDEBUG: '-all',
       WINEDLLOVERRIDES: 'mscoree,mshtml,winemenubuilder.exe=',
     };
-    const child = spawn(join(BUILT, 'with-wine'), words, { cwd: this.#top, env, stdio: ['ignore', ...descriptors] });
+    const options = { cwd: this.#top, env, timeout: TIMEOUT_MS };
+    const child = spawn(join(BUILT, 'with-wine'), words, { ...options, stdio: ['ignore', ...descriptors] });
     descriptors.forEach((descriptor) => closeSync(descriptor));
     const [output, errors] = files.map((file) => () => readFileSync(file, 'utf8'));
     return { ended: once(child, 'exit').then(([code]) => code), output, errors };

@@ -179,9 +179,18 @@ const STEPS = {
   },
 
   async 'stops cleanly at logoff, and starts at login'() {
-    await rhizome('service', 'install');
-    await wine.run('wineboot', '--end-session', '--force', '--kill');
+    // Wine 10 can hang if a program exits during a logoff and another is next, so each is alone.
+    const logOff = async (program) => {
+      assert.equal((await wine.processes(program)).length, 1);
+      await wine.run('wineboot', '--end-session', '--force', '--kill');
+      await eventually(() => wine.processes(program), []);
+    };
+    await rhizome('stop');
     await eventually(() => wine.processes('rhizome.exe'), []);
+    await logOff('rhizome-desktop.exe');
+    await rhizome('service', 'install');
+    await rhizome('data', 'get', 'notes/windows');
+    await logOff('rhizome.exe');
     assert.ok(!exists(`${DATA}\\run\\rhizome.pipe`), 'a killed pod leaves this file');
     await wine.run('wineboot');
     await until('the pod runs', () => exists(`${DATA}\\run\\rhizome.pipe`));
