@@ -23,7 +23,7 @@ async function addPhotos({ host, ana, photos }, count) {
   await ana.run();
   for (let n = 0; n < count; n++) writeFileSync(join(photos, `${readdirSync(photos).length}.jpg`), randomBytes(PHOTO_BYTES));
   await ana.command('folder wait');
-  await ana.command('sync --once');
+  await ana.command('sync --once --timeout 600');
   await ana.confirm();
   await ana.stop();
   await host.stop();
