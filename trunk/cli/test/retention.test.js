@@ -2,8 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { settled } from '../../../sdk/js/test/support/barrier.js';
+import { settled, spaceSettled } from '../../../sdk/js/test/support/barrier.js';
 import { eventually, until } from '../../../sdk/js/test/support/wait.js';
 import { addTenant, linkDevice, startHost } from '../../hosting/admin/test/support.js';
 import { PROGRAM } from '../../console/test/pod.js';
@@ -84,6 +86,21 @@ test('expired history and deleted attachments leave pods and host, and not early
   }
   const fresh = await linkDevice(t, laptop, 'laptop');
   await eventually(() => read(fresh, 'photos/later').catch(String), later.get(undefined).bytes);
+});
+
+test('an owner who never meets a member prunes their space after losing its index', async (t) => {
+  const host = await startHost(t);
+  const [ana, ben] = [await addTenant(t, host, 'Ana'), await addTenant(t, host, 'Ben')];
+  await ana.run('space', 'create', 'Trip');
+  await ben.run('space', 'join', '--as', 'Ben', (await ana.run('space', 'invite', '--role', 'writer', 'Trip')).link);
+  await ben.ask('data.set', { path: 'diary/today', space: 'Trip', fields: { day: 1 }, wait: 'committed' });
+  await spaceSettled('Trip', ana, ben);
+  await ben.stop();
+  await ana.stop();
+  await rm(join(ana.dir, 'spaces/index'), { recursive: true });
+  await ana.start();
+  await ana.run('snapshot', 'create', '--space', 'Trip');
+  await eventually(async () => (await ana.ask('snapshot.prune', { space: 'Trip' })).needed, null);
 });
 
 test('an identity of an earlier release keeps everything until its owner answers', async (t) => {
