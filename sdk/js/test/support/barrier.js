@@ -7,12 +7,10 @@ const askEach = (pods, method, body = {}) => Promise.all(pods.map((pod) => pod.a
 const assertSame = (values) => values.forEach((value) => assert.deepEqual(value, values[0]));
 
 /** Waits until devices of one identity and its cloud peers are connected, and agree on the order. */
-export const settled = (...pods) => awaitOrder(pods, { hostMustVote: true });
+export const settled = (...pods) => agreed(pods, { hostMustVote: true, mayLackFiles: false });
 
-/** Like `settled`, but the cloud peers need no vote. */
-export const agreed = (...pods) => awaitOrder(pods, { hostMustVote: false });
-
-function awaitOrder(pods, { hostMustVote }) {
+/** Like `settled`, after faults that cost a cloud peer its vote, or lost a file's only copy. */
+export function agreed(pods, { hostMustVote, mayLackFiles }) {
   return passes('the pods are connected and agree', async () => {
     const all = await askEach(pods, 'status');
     const ids = all.map(({ devices }) => devices[0].id);
@@ -23,7 +21,8 @@ function awaitOrder(pods, { hostMustVote }) {
       assert.equal(others.length, pods.length - 1, state);
       // Devices with a cloud peer need no path to each other.
       const peers = hosts.length > 0 ? hosts : others;
-      assert.ok(peers.every((peer) => peer.connected && peer.holds_all), state);
+      const isComplete = (peer) => peer.holds_all || (mayLackFiles && peer.behind === 0);
+      assert.ok(peers.every((peer) => peer.connected && isComplete(peer)), state);
       const hostVotes = hosts.some(({ name }) => order.voters.includes(name));
       assert.ok(!hostMustVote || hosts.length === 0 || hostVotes, state);
       assert.ok(order.committed_all && order.applied === order.index, state);

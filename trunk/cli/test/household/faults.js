@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { cpSync, rmSync } from 'node:fs';
-import { agreed, settled } from '../../../../sdk/js/test/support/barrier.js';
+import { agreed } from '../../../../sdk/js/test/support/barrier.js';
 import { folderWith, until } from '../../../console/test/pod.js';
 import { SPACE, directory, isFolder } from './areas.js';
 import { PARTIAL, attempt, isSaved, run, scan } from './commands.js';
@@ -149,8 +149,8 @@ async function replaceDevice(world, { pod: old, wait }) {
   await reconnect(world);
   await link(admin, pod);
   // A host that was full has no vote for a day, so nothing may commit without the old computer.
-  if (!world.wasQuotaTight) await settled(admin, pod);
-  else if (wait) await agreed(admin, pod);
+  const hostMustVote = !world.wasQuotaTight;
+  if (hostMustVote || wait) await agreed([admin, pod], { hostMustVote, mayLackFiles: world.hasLoss });
   const replace = [admin, `device replace ${old.name} --by ${pod.name}`, ...words];
   // Green promises that no data is known to exist only there.
   const { code, output, report } = await attempt(...replace, ...(wasGreen ? [] : ['--force']));
