@@ -34,7 +34,7 @@ pub fn is_zipped_document(name: &str) -> bool {
     all.split(' ').any(|one| one == extension(name))
 }
 
-/// Why [`detect`](crate::detect) finds no format in `source`.
+/// Why [`detect`](fn@crate::detect) finds no format in `source`.
 ///
 /// # Errors
 ///
