@@ -271,7 +271,8 @@ pub(crate) async fn transaction(
 ///
 /// # Errors
 ///
-/// Fails without a quorum, with `ABORTED` if a document in `reads` changed, and as [`write`] does.
+/// Fails without a quorum, with `ABORTED` if a document in `reads` changed, and as [`write()`]
+/// does.
 pub async fn place(
     replica: &dyn Platform,
     app: &str,

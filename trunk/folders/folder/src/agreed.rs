@@ -1,7 +1,7 @@
 //! The agreed tree: for each path, the version that the disk held when it was last in sync.
 //!
 //! It is stored with the deletion guards and with intents, which name the steps that may have
-//! happened since. [`format`] has the encoding.
+//! happened since. [`mod@format`] has the encoding.
 
 pub(crate) mod entries;
 pub(crate) mod format;

@@ -1,7 +1,7 @@
 //! How much of its disk a pod may fill with the contents of synced files.
 //!
 //! The directories hold the files too, and often share the disk. So a pod leaves as much free as it
-//! takes. What does not fit is [listed](super::directory_only) and streamed instead.
+//! takes. What does not fit is [listed](mod@super::directory_only) and streamed instead.
 
 use super::lease::{Hold, Lease};
 use crate::Identity;
