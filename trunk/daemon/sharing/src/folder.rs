@@ -11,7 +11,7 @@ use rhizome_node::Identity;
 use rhizome_node::identity::control::take_copied_records;
 use rhizome_space::keyring::Entry;
 use serde_json::{Value, json};
-use std::sync::{Arc, MutexGuard, PoisonError, Weak};
+use std::sync::Arc;
 
 const CLAIM_NOTE: &str = "membership";
 
@@ -38,19 +38,22 @@ impl Membership {
     /// Opens the replica. Returns `None` if this device has none yet.
     pub(crate) fn replica(&self) -> Result<Option<Arc<Identity>>, ApiError> {
         let is_open = |space: &Arc<Identity>| !space.handle.is_closed();
-        let known = self.folder.try_lock().ok().and_then(|known| known.upgrade());
-        if let Some(space) = known.filter(is_open) {
+        if let Some(space) = self.folder.replica().filter(is_open) {
             return Ok(Some(space));
         }
         block_in_place(|| {
-            let (mut known, home) = (self.lock_folder(), self.home());
+            let Some(locked) = self.folder.lock_unless_closing() else {
+                let message = "the space is closing on this device; try again";
+                return Err(ApiError::new(Problem::ABORTED, message));
+            };
+            let home = self.home();
             self.check_folder()?;
             if home.genesis().is_err() && !home.store_dir().exists() {
                 return Ok(None);
             }
             self.node.admit(&home)?;
             let space = self.node.open(&home)?;
-            *known = Arc::downgrade(&space);
+            locked.set_replica(&space);
             Ok(Some(space))
         })
     }
@@ -77,7 +80,7 @@ impl Membership {
         genesis: &Genesis,
         keys: &DeviceKeys,
     ) -> Result<(), ApiError> {
-        let (_locked, home) = (self.lock_folder(), self.home());
+        let (locked, home) = (self.folder.lock(), self.home());
         self.check_folder()?;
         let file = KeyFile { device: keys.clone(), kit: None };
         if home.genesis().is_err() {
@@ -86,7 +89,7 @@ impl Membership {
         }
         let earlier = home.keys()?.device;
         if earlier.device_id() != keys.device_id() {
-            self.node.close_space(self.id())?;
+            locked.closing(|| self.node.close_space(self.id()))?;
             self.node.clear_space_index(&self.id())?;
             // With the earlier keys, the user can restore unsent changes from quarantine.
             home.write_note(EARLIER_NOTE, &*earlier.to_bytes())?;
@@ -106,21 +109,17 @@ impl Membership {
     /// Closes the replica, and deletes it if `delete` is set. Another identity's is left alone.
     pub(crate) fn close(&self, delete: bool) -> Result<(), ApiError> {
         block_in_place(|| {
-            let _locked = self.lock_folder();
+            let locked = self.folder.lock();
             if self.check_folder().is_err() || !self.home().dir().exists() {
                 return Ok(());
             }
-            self.node.close_space(self.id())?;
+            locked.closing(|| self.node.close_space(self.id()))?;
             if delete {
                 self.node.clear_space_index(&self.id())?;
                 self.home().delete()?;
             }
             Ok(())
         })
-    }
-
-    fn lock_folder(&self) -> MutexGuard<'_, Weak<Identity>> {
-        self.folder.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

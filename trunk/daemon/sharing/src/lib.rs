@@ -13,6 +13,7 @@ mod copied;
 mod departed;
 mod diagnosis;
 mod folder;
+mod folder_lock;
 mod following;
 mod forwarding;
 mod handle_client;

@@ -1,5 +1,6 @@
 //! One identity's membership in one space, with the state that only a pod has.
 
+use crate::folder_lock::FolderLock;
 use crate::platform::{into_identity, platform};
 use rhizome_api::{ApiError, Problem};
 use rhizome_handlers::space::{self, Slot};
@@ -9,13 +10,10 @@ use rhizome_node::{Identity, Node};
 use rhizome_replica::Replica;
 use std::collections::BTreeMap;
 use std::ops::Deref;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::time::timeout;
 
-/// The open replica of a space. Locked while the folder is opened, replaced or deleted.
-type Folder = Mutex<Weak<Identity>>;
-
-type State = (Arc<Slot>, Arc<Folder>);
+type State = (Arc<Slot>, Arc<FolderLock>);
 
 /// The state in memory, by identity and space.
 #[derive(Default)]
@@ -41,7 +39,7 @@ impl Slots {
 pub(crate) struct Membership {
     pub(crate) node: Node,
     pub(crate) identity: Arc<Identity>,
-    pub(crate) folder: Arc<Folder>,
+    pub(crate) folder: Arc<FolderLock>,
     shared: space::Membership,
 }
 
