@@ -30,7 +30,7 @@ pub use merge::plan_save;
 pub use message::{Request, Response};
 pub use petition::{Device, Intent, Petition};
 pub use presence::{PRESENCE_INTERVAL_MS, Presence};
-pub use reconcile::{Person, Step, plan, plan_eviction};
+pub use reconcile::{Person, Step, is_cut_off, may_be_cut_off, plan, plan_eviction};
 pub use rhizome_request::KEYRING_APP;
 
 use rhizome_identity::DeviceKeys;

@@ -5,8 +5,8 @@
 use crate::keyring::Entry;
 use crate::{Intent, derive_keys};
 use rhizome_identity::{
-    ControlBody, ControlLog, ControlState, DeviceId, DeviceKeys, DeviceKind, MEMBER_DEVICES_MAX,
-    MemberId, PublicKeys, RevokeReason, SealingPublic, SigningKeys, SpaceState,
+    ControlBody, ControlLog, ControlRecord, ControlState, DeviceId, DeviceKeys, DeviceKind,
+    MEMBER_DEVICES_MAX, MemberId, PublicKeys, RevokeReason, SealingPublic, SigningKeys, SpaceState,
 };
 use rhizome_replica::Tick;
 use std::collections::BTreeSet;
@@ -134,6 +134,29 @@ pub fn plan(
     };
     let intent = Intent::Rekey { new: PublicKeys::of(&new), keep: entry.trusted_devices(person) };
     Some(Step::Rekey(Box::new((current, intent))))
+}
+
+/// Whether `device` has been enrolled and then removed.
+#[must_use]
+pub fn is_cut_off(state: &ControlState, device: &DeviceId) -> bool {
+    state.device(device).is_some_and(|known| !known.is_live())
+}
+
+/// Whether the voter may have cut off `device` on a branch that loses in the device's own `log`.
+///
+/// Only the order overrules the fork rule, and the voter sends none to a device that it has cut
+/// off. A pending removal or reform excludes this case, because enrolling again would discard it.
+#[must_use]
+pub fn may_be_cut_off(log: &ControlLog, device: &DeviceId) -> bool {
+    let cuts_off = |record: &ControlRecord| {
+        log.state_after(&record.cid()).is_some_and(|state| is_cut_off(state, device))
+    };
+    let must_survive = |record: &ControlRecord| {
+        record.body().revocations() > 0 || matches!(record.body(), ControlBody::Reform(_))
+    };
+    log.state().is_live(device)
+        && log.side_records().into_iter().any(cuts_off)
+        && !log.iter_from(log.committed_state().height() + 1).any(must_survive)
 }
 
 /// Whether a rekey would close an open invite, or use a request that a sign-in may need.

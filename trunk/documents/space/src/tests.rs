@@ -164,6 +164,30 @@ fn losing_a_device_cuts_off_its_keys_even_if_it_registered_them_as_another_devic
 }
 
 #[test]
+fn a_device_notices_a_cut_off_on_a_losing_branch() {
+    let (mut log, member) = (space(0), secrets().member);
+    apply(&mut log, &member, &Intent::Enroll(device("second")));
+    log.commit(log.head()).unwrap();
+    let rivals = ["first", "second"].map(|kept| {
+        let new = PublicKeys::of(&derive_keys(&[7; 32], kept));
+        let rekey = Intent::Rekey { new, keep: vec![id(kept)] };
+        let request = rekey.sign(log.state(), &member, tick(6)).unwrap();
+        self_signed_record(&log, request, &member, NOW_MS)
+    });
+    let suspects = |log: &ControlLog| ["first", "second"].map(|it| may_be_cut_off(log, &id(it)));
+    let [first, second] = rivals;
+    log.insert(first).unwrap();
+    assert_eq!(suspects(&log), [false; 2]);
+
+    log.insert(second).unwrap();
+    let kept = ["first", "second"].map(|name| !is_cut_off(log.state(), &id(name)));
+    assert_ne!(kept[0], kept[1]);
+    assert_eq!(suspects(&log), kept);
+    log.commit(log.head()).unwrap();
+    assert_eq!(suspects(&log), [false; 2]);
+}
+
+#[test]
 fn a_browser_replaces_the_member_key_only_while_it_reaches_its_identity() {
     let (log, before) = (space(0), person("phone", &["phone", "laptop"]));
     let rekeys = |kind, peer| {

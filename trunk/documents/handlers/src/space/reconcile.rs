@@ -8,7 +8,9 @@ use rhizome_replica::{Command, Replica, SpaceCommand};
 use rhizome_request::api_error::with_causes;
 use rhizome_space::keyring::Entry;
 use rhizome_space::sign_out::{has_signed_out, other_browsers};
-use rhizome_space::{Device, Intent, Person, Step, describe, error, plan, plan_eviction};
+use rhizome_space::{
+    Device, Intent, Person, Step, describe, error, is_cut_off, may_be_cut_off, plan, plan_eviction,
+};
 use std::time::Duration;
 
 const RETRY_MIN: Duration = Duration::from_secs(1);
@@ -115,20 +117,34 @@ impl Membership {
         if !is_outdated.await? || !self.platform().connected(&*space).is_empty() {
             return Ok(());
         }
+        match self.voters_log(&entry).await {
+            Some(log) => self.take(&log).await,
+            None => Ok(()),
+        }
+    }
+
+    /// The voter's control log, if the voter is reachable and accepts one of the member's keys.
+    async fn voters_log(&self, entry: &Entry) -> Option<ControlLog> {
         for key in entry.keys() {
             match self.petition(&key, &Intent::Read).await {
-                Ok(log) => return self.take(&log).await,
+                Ok(log) => return Some(log),
                 Err(error) if error.id == Problem::NOT_PERMITTED.id => {}
                 // An unreachable voter must not delay a rekey. The next reconciliation tries again.
                 Err(_) => break,
             }
         }
-        Ok(())
+        None
     }
 
     async fn next_step(&self, person: Person, entry: Entry) -> Result<Option<Step>, ApiError> {
         let (space, tick) = (self.open().await?, self.platform().identity().tick());
         let Some(space) = space else { return Ok(plan(&person, &entry, None, tick)) };
+        if space.look(|it, _| may_be_cut_off(it.control(), &it.device())).await?
+            && let Some(log) = self.voters_log(&entry).await
+            && is_cut_off(log.state(), &space.device())
+        {
+            return Ok(Some(Step::Enroll { new_keys: true }));
+        }
         let step = space.look(move |it, _| {
             plan(&person, &entry, Some((it.control().state(), it.device())), tick)
         });
