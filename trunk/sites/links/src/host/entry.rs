@@ -59,7 +59,7 @@ impl Entry {
     }
 
     pub(super) fn status(&self, node: &Node, id: &LinkId, stored_bytes: u64) -> Status {
-        let served_bytes = self.served_bytes.saturating_add(traffic::unsaved(node, id));
+        let served_bytes = traffic::served(node, id, self.served_bytes);
         let state = match self {
             _ if self.is_expired() => LinkState::Expired,
             Self { disabled: Some(_), .. } => LinkState::Disabled,

@@ -168,7 +168,7 @@ fn read(
     // A head is not counted, or the id alone would be enough to use up the cap.
     let Some(block) = block else { return Ok(Ok(entry.head.unwrap_or_default().into_bytes())) };
     let Some(bytes) = store.get(id, block)? else { return Ok(Err(StatusCode::NOT_FOUND)) };
-    traffic::add(node, id, bytes.len() as u64);
+    traffic::add(node, id, entry.served_bytes, bytes.len() as u64);
     rhizome_host::site_traffic::add(node, *store.tenant, bytes.len() as u64);
     Ok(Ok(bytes))
 }
