@@ -186,13 +186,23 @@ async function loseHost(world, { wait }, replace = replaceByHand) {
   return healAfterLoss(world, wasGreen);
 }
 
+async function hostIds(pod) {
+  const { peers } = await pod.ask('peer.list');
+  return peers.filter(({ device }) => !device.trusted).map(({ device }) => device.id);
+}
+
 /** The desktop needs no command. The `named` claim checks the files that `--force` gives up. */
 async function replaceInOneStep(world) {
-  for (const pod of [world.pods.laptop, world.pods.ben]) {
-    const old = (await pod.ask('peer.list')).peers.find(({ device }) => !device.trusted).device;
-    const flags = ['--force', '--replace', old.id, ...world.words[pod.person]];
+  const { laptop, desktop, ben } = world.pods;
+  const known = await hostIds(desktop);
+  for (const pod of [laptop, ben]) {
+    const [old] = await hostIds(pod);
+    const flags = ['--force', '--replace', old, ...world.words[pod.person]];
     await run(pod, 'peer add', await world.invitation(pod.person), ...flags);
   }
+  // Unless the laptop reaches it, the desktop first waits a minute for its old connection to end.
+  await until('the desktop has followed to the new host', async () =>
+    (await hostIds(desktop)).some((id) => !known.includes(id)));
 }
 
 async function replaceByHand(world) {
