@@ -216,6 +216,8 @@ fn target(root: &Path, host: &str, name: &str, folders: &[&str], runs: u64) -> S
         // Freed memory is kept back to notice its use; a little is enough, and counts as used. Who
         // allocated what takes long to note, and an input that is found says it again.
         .set("ASAN_OPTIONS", "quarantine_size_mb=16:malloc_context_size=0")
+        // The symbols for the backtrace of a caught panic alone can exceed the memory limit.
+        .set("RUST_BACKTRACE", "0")
 }
 
 /// What rustc says to a question.
