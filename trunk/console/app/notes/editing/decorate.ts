@@ -1,6 +1,6 @@
 // Decorates the lines of the editor that are on screen.
 
-import { syntaxTree } from '@codemirror/language';
+import { ensureSyntaxTree, syntaxTree } from '@codemirror/language';
 import type { EditorState, Line, Range } from '@codemirror/state';
 import { Decoration, type EditorView, ViewPlugin, type ViewUpdate } from '@codemirror/view';
 
@@ -23,7 +23,9 @@ export function decorateLines(decorate: Decorate) {
 
 /** Whether the character at `position` is part of inline code or a code block. */
 export function isCode(state: EditorState, position: number) {
-  const cursor = syntaxTree(state).cursorAt(position, 1);
+  // The state's own tree may end early: in a long note, or if the parser ran out of time.
+  const tree = ensureSyntaxTree(state, position + 1, Infinity) ?? syntaxTree(state);
+  const cursor = tree.cursorAt(position, 1);
   do {
     if (/^(InlineCode|FencedCode|CodeBlock)$/.test(cursor.name)) return true;
   } while (cursor.parent());
