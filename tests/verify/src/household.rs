@@ -10,26 +10,19 @@ use std::path::Path;
 const FOLDER: &str = "trunk/cli/test/household";
 
 /// The scripts of the default run. Nightly runs have all.
-const SCRIPTS: [&str; 19] = [
+const SCRIPTS: [&str; 12] = [
     "corrupt-only-copy",
     "delete-calendar",
     "evicted-backup",
-    "evicted-direct",
     "folder-lifecycle",
     "full-quota-backup",
-    "hints",
     "leave-unsent",
     "links",
     "losses",
-    "modes",
     "old-directory",
-    "old-directory-expired",
     "replace",
-    "replace-voter",
-    "reports",
     "select-unsaved",
     "vault-overlap",
-    "vault-simultaneous",
 ];
 
 const SEEDS: (u64, u64) = (0, 3);

@@ -4,7 +4,7 @@ use crate::build::{self, target};
 use crate::network::Network;
 use crate::queue::{self, Job, Load};
 use crate::step::{Outcome, Step, all, each};
-use crate::{Options, firestore, web};
+use crate::{Options, firestore, nightly, web};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -28,7 +28,8 @@ pub fn lint(root: &Path, options: Options) -> Outcome {
     let name = format!("{LINT_FOLDER}/main.js");
     let step = Step::program("node").with(&[&name]);
     let main = Job { name, step, load: Load::Medium, network: Network::Shared };
-    queue::run(&[main, job(format!("{LINT_FOLDER}/check.test.js"), root, options)], root, options)
+    let tests = job(format!("{LINT_FOLDER}/check.test.js"), &[], root, options);
+    queue::run(&[main, tests], root, options)
 }
 
 /// Builds the package, tests it in Node, and compares it with Firestore's client.
@@ -78,6 +79,10 @@ pub fn size(root: &Path, options: Options) -> Outcome {
 
 /// One job for each test file of the package and of the crates in `trunk`, named by its path.
 pub fn jobs(root: &Path, options: Options) -> Vec<Job> {
+    files(root).into_iter().map(|file| job(file, &[], root, options)).collect()
+}
+
+fn files(root: &Path) -> Vec<String> {
     let entries = |folder: String| {
         let found = std::fs::read_dir(root.join(&folder)).into_iter().flatten().flatten();
         found.map(move |entry| format!("{folder}/{}", entry.file_name().display()))
@@ -88,7 +93,7 @@ pub fn jobs(root: &Path, options: Options) -> Vec<Job> {
     let mut files: Vec<_> =
         folders.flat_map(entries).filter(|it| it.ends_with(".test.js")).collect();
     files.sort();
-    files.into_iter().map(|file| job(file, root, options)).collect()
+    files
 }
 
 /// The check that runs a test file.
@@ -106,7 +111,12 @@ pub fn run_folder(root: &Path) -> PathBuf {
 }
 
 fn run_files(check: &str, mut selected: Vec<Job>, root: &Path, options: Options) -> Outcome {
-    selected.extend(jobs(root, options).into_iter().filter(|job| check_of(&job.name) == check));
+    for file in files(root) {
+        if check_of(&file) == check && !nightly::omits(&file, options) {
+            let flags = nightly::node_flags(&file, options);
+            selected.push(job(file, &flags, root, options));
+        }
+    }
     match package(root, options) {
         Outcome::Passed => queue::run(&selected, root, options),
         other => other,
@@ -117,12 +127,14 @@ fn script(name: &str, root: &Path) -> Step {
     test_runner("npm", root).with(&["run", "--silent", "--prefix", FOLDER, name])
 }
 
-fn job(name: String, root: &Path, options: Options) -> Job {
+fn job(name: String, flags: &[String], root: &Path, options: Options) -> Job {
     // The timeout is for a whole file, which in nightly runs may hold a sweep.
     let timeout = if options.long { "--test-timeout=3600000" } else { "--test-timeout=300000" };
     let path = root.join(&name);
     let step = test_runner("node", root)
-        .with(&["--test", timeout, &path.to_string_lossy()])
+        .with(&["--test", timeout])
+        .with(&flags.iter().map(String::as_str).collect::<Vec<_>>())
+        .with(&[&path.to_string_lossy()])
         .set("RHIZOME_RUN_DIR", run_folder(root))
         .within(if name.starts_with(FOLDER) { FOLDER } else { "" });
     let is_online = std::fs::read_to_string(path).is_ok_and(|text| text.contains(NEEDS_NETWORK));

@@ -12,6 +12,7 @@ mod household;
 mod js;
 mod mixed;
 mod network;
+mod nightly;
 mod output;
 mod platforms;
 mod process;

@@ -4,7 +4,7 @@ use crate::build::{self, END_TO_END, Executable};
 use crate::network::Network;
 use crate::queue::{self, Job, Load};
 use crate::step::{Outcome, Step};
-use crate::{Options, web};
+use crate::{Options, nightly, web};
 use std::path::Path;
 
 /// The package of the `tidy` check.
@@ -35,7 +35,10 @@ pub fn unit(root: &Path, options: Options) -> Outcome {
 
 /// Runs the end-to-end tests.
 pub fn end_to_end(root: &Path, options: Options) -> Outcome {
-    let jobs = jobs_of(END_TO_END, root);
+    let jobs = jobs_of(END_TO_END, root).map(|mut jobs| {
+        jobs.retain(|job| !nightly::omits(&job.name, options));
+        jobs
+    });
     jobs.map_or_else(|failure| failure, |jobs| queue::run(&jobs, root, options))
 }
 
