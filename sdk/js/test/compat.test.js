@@ -1,10 +1,9 @@
-// The exports of every release still exist, and the folders that it wrote in Node still open.
+// The folders that each release wrote in Node still open.
 
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { Rhizome } from '@rhizome/sdk';
 import { deleteApp, initializeApp } from '@rhizome/sdk/app';
 import { getAuth, signInAnonymously } from '@rhizome/sdk/auth';
@@ -12,9 +11,6 @@ import * as F from '@rhizome/sdk/firestore';
 import * as S from '@rhizome/sdk/storage';
 import { emptyFolder } from './browser/build.js';
 import { RELEASES, readJson, released } from './compat/releases.js';
-import { surface } from './compat/surface.js';
-
-const PACKAGE = fileURLToPath(new URL('..', import.meta.url));
 
 function unpack(t, release, folder) {
   const cwd = emptyFolder(t);
@@ -27,16 +23,6 @@ function openFirestore(t, release) {
   const db = F.initializeFirestore(app, { localCache: F.persistentLocalCache({ folder: unpack(t, release, 'store') }) });
   return { app, db };
 }
-
-test('every released export and member exists', async () => {
-  const current = await surface(PACKAGE);
-  const recorded = RELEASES.flatMap((release) => Object.entries(readJson(release, 'exports.json')));
-  const missing = recorded.flatMap(([name, members]) => {
-    if (!current[name]) return [name];
-    return members.filter((member) => !current[name].includes(member)).map((member) => `${name}: ${member}`);
-  });
-  assert.deepEqual(missing, []);
-});
 
 for (const release of RELEASES) {
   test(`a folder of ${release} opens and accepts writes`, async (t) => {

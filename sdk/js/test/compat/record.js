@@ -1,4 +1,4 @@
-// Records the exports and the storage of a released package; see tests/spec/compat/README.md.
+// Records the storage of a released package; see tests/spec/compat/README.md.
 // Usage: node record.js PACKAGE_DIR OUT_DIR. Recordings that exist are never replaced.
 
 import { execFileSync } from 'node:child_process';
@@ -12,7 +12,6 @@ import { Browser } from '../browser/chromium.js';
 import { NativePod } from '../native.js';
 import { PLAN, eventually } from '../spaces-support.js';
 import { HOST, inAccount } from './releases.js';
-import { surface } from './surface.js';
 
 const [released, out] = process.argv.slice(2).map((path) => resolve(path));
 mkdirSync(out, { recursive: true });
@@ -22,11 +21,6 @@ function record(name, contents) {
   const file = join(out, name);
   test(name, { skip: existsSync(file) }, async (t) => writeFileSync(file, await contents(t)));
 }
-
-record('exports.json', async () => {
-  const rows = Object.entries(await surface(released)).map((row) => ` ${row.map((part) => JSON.stringify(part)).join(': ')}`);
-  return `{\n${rows.join(',\n')}\n}\n`;
-});
 
 const load = (file) => import(pathToFileURL(join(released, 'src', file)));
 

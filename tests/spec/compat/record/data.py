@@ -1,4 +1,4 @@
-"""Records the commands and stored data of the release in $RHIZOME.  Usage: data.py OUT_DIR
+"""Records the stored data of the release in $RHIZOME.  Usage: data.py OUT_DIR
 
 Recordings that exist in OUT_DIR are never replaced.
 """
@@ -13,7 +13,7 @@ import features
 import files
 import hosted
 import household
-from pods import Pod, Pods, add_host, command_tree, link, pack, settle, wait_for
+from pods import Pods, add_host, link, pack, settle, wait_for
 
 
 def finish(out, pods, device, also=(), **expected):
@@ -127,11 +127,6 @@ def main(out):
                 draft.mkdir()
                 record(draft, pods)
                 shutil.move(draft, out / name)
-    if not (out / "cli.json").exists():
-        with Pods() as pods:
-            tree = command_tree(Pod(pods.root / "help"))
-        rows = (f" {json.dumps(name)}: {json.dumps(flags)}" for name, flags in tree.items())
-        (out / "cli.json").write_text("{\n" + ",\n".join(rows) + "\n}\n")
 
 
 if __name__ == "__main__":

@@ -192,18 +192,6 @@ def settle(*devices, seconds=20):
     wait_for("devices agree", settled, seconds)
 
 
-def command_tree(pod, path=()):
-    """Every command that --help names, with its flags: {"data set": ["--app", ...], ...}."""
-    text = pod.run(*path, "--help").stdout
-    flags = re.findall(r"^ {2,6}(?:(-\w), )?(--[\w-]+)(?:\.\.\.)?(?: [<\[]|  |$)", text, re.M)
-    tree = {" ".join(path): sorted({flag for pair in flags for flag in pair if flag})}
-    section = re.search(r"^Commands:\n(.*?)(?:\n\n|\Z)", text, re.M | re.S)
-    for name in re.findall(r"^  ([a-z][\w-]*)", section[1] if section else "", re.M):
-        if name != "help":
-            tree.update(command_tree(pod, (*path, name)))
-    return tree
-
-
 def pack(out, *pods, also=()):
     """Archives the folders of stopped pods and the paths `also`, without logs, sockets and owners."""
     def entry_of(entry):

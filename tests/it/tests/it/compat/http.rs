@@ -4,7 +4,6 @@ use super::recording::{Recording, assert_contains, call, run_json};
 use crate::support::{Node, PATIENCE, World, lone_laptop, rhizome, until};
 use http_body_util::{BodyExt, Full};
 use hyper::body::Bytes;
-use hyper::http::response::Parts;
 use hyper_util::rt::TokioIo;
 use rhizome_api::{AppList, Empty};
 use serde_json::{Value, json};
@@ -14,7 +13,7 @@ use tokio::net::TcpStream;
 /// The origin of the recorded grant `page`.
 const ORIGIN: (&str, &str) = ("origin", "http://localhost:5173");
 
-pub const WEBSOCKET: &[(&str, &str)] = &[
+const WEBSOCKET: &[(&str, &str)] = &[
     ("connection", "upgrade"),
     ("upgrade", "websocket"),
     ("sec-websocket-version", "13"),
@@ -146,17 +145,6 @@ pub async fn exchange(
     headers: &[(&str, &str)],
     body: &str,
 ) -> (u16, String) {
-    let (head, body) = response(stream, route, headers, body).await;
-    (head.status.as_u16(), body)
-}
-
-/// Like [`exchange`], with the response's headers.
-pub async fn response(
-    stream: impl AsyncRead + AsyncWrite + Send + Unpin + 'static,
-    route: &str,
-    headers: &[(&str, &str)],
-    body: &str,
-) -> (Parts, String) {
     let handshake = hyper::client::conn::http1::handshake(TokioIo::new(stream));
     let (mut sender, connection) = handshake.await.unwrap();
     tokio::spawn(connection);
@@ -168,5 +156,5 @@ pub async fn response(
     let request = request.body(Full::new(Bytes::from(body.to_owned()))).unwrap();
     let (head, body) = sender.send_request(request).await.unwrap().into_parts();
     let body = body.collect().await.unwrap().to_bytes();
-    (head, String::from_utf8_lossy(&body).into_owned())
+    (head.status.as_u16(), String::from_utf8_lossy(&body).into_owned())
 }

@@ -14,7 +14,7 @@ use tokio::net::{TcpListener, TcpSocket, UnixStream};
 const LOCK_OFFSET: u64 = 100;
 
 /// The path of a file that was recorded from a release.
-pub fn released(release: &str, name: &str) -> PathBuf {
+fn released(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../spec/compat").join(release).join(name)
 }
 
