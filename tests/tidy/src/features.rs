@@ -30,17 +30,14 @@ fn check(arguments: &str, expected: &[&[&str]]) {
 
 #[test]
 fn an_app_can_omit_hosting_s3_and_acme() {
-    let lean = r#"rhizome-sdk --config build.rustflags=["--cfg","rhizome_lean"]"#;
-    check(&format!("{lean} --no-default-features"), &[]);
-    check(&format!("{lean} --no-default-features --features pins"), &[PINS, S3]);
-    check(&format!("{lean} --no-default-features --features hosting"), &[HOSTING, S3]);
-    check(lean, &[HOSTING, PINS, S3]);
+    check("rhizome-sdk --no-default-features", &[]);
+    check("rhizome-sdk --no-default-features --features pins", &[PINS, S3]);
+    check("rhizome-sdk --no-default-features --features hosting", &[HOSTING, S3]);
 }
 
 #[test]
 fn default_builds_and_the_pod_keep_hosting_and_pins() {
     check("rhizome-sdk", &[HOSTING, PINS, S3]);
-    check("rhizome-sdk --no-default-features", &[HOSTING, PINS, S3]);
     check("rhizome-sdk --no-default-features --features hosting,pins", &[HOSTING, PINS, S3]);
     check("rhizome-pod", &[HOSTING, PINS, S3]);
     check("rhizome-pod --no-default-features", &[HOSTING, PINS, S3]);

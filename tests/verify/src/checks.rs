@@ -221,7 +221,7 @@ pub const CHECKS: &[Check] = &[
     },
     Check {
         name: "minimal",
-        about: "the lean build of the Rust SDK compiles",
+        about: "the Rust SDK compiles without default features",
         daily: false,
         needs: &[],
         run: minimal,
@@ -273,7 +273,7 @@ fn tidy(root: &Path, options: Options) -> Outcome {
 /// Nightly, because this selection of features compiles most dependencies again.
 fn minimal(root: &Path, options: Options) -> Outcome {
     let check = ["check", "--locked", "--quiet", "-p", "rhizome-sdk", "--no-default-features"];
-    Step::cargo(&check).set("RUSTFLAGS", "--cfg rhizome_lean").silent().run(root, options.long)
+    Step::cargo(&check).silent().run(root, options.long)
 }
 
 fn it(root: &Path, options: Options) -> Outcome {
