@@ -124,12 +124,6 @@ impl Pod {
         rhizome_console::enable_backups(&self.node, rhizome_pinning::location)
     }
 
-    /// Like [`Pod::offer_console_export`]. The path is ignored.
-    #[cfg(feature = "console")]
-    pub fn enable_console_export(&self, _program: std::path::PathBuf) {
-        self.offer_console_export();
-    }
-
     /// Stops accepting work, flushes queued writes, and joins the pod's tasks.
     pub async fn stop(&self) {
         #[cfg(feature = "hosting")]
@@ -233,10 +227,6 @@ mod tests {
     use super::*;
     use rhizome_service::methods::answer;
     use rhizome_service::reply::Reply;
-
-    /// A released method that nothing else in the repository calls.
-    #[cfg(feature = "console")]
-    const _: fn(&Pod, std::path::PathBuf) = Pod::enable_console_export;
 
     /// Registers what a build without `folders`, `hosting` and `pins` has.
     #[tokio::test(flavor = "multi_thread")]
