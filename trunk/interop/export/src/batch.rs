@@ -3,7 +3,7 @@
 use super::documents::Documents;
 use rhizome_api::data::ExportDocument;
 use rhizome_api::file::{BATCH_BYTES_MAX, BATCH_DOCUMENT_BYTES_MAX, InlineFile, ReadBatchRequest};
-use rhizome_api::{ApiError, FileBatch, Problem};
+use rhizome_api::{ApiError, FileBatch};
 use std::collections::HashMap;
 
 /// Keeps progress moving, and a request small even if its paths are long.
@@ -49,11 +49,7 @@ impl Batch {
         let mut files: HashMap<_, Vec<InlineFile>> = HashMap::new();
         for ((source, app), paths) in requests {
             let request = ReadBatchRequest { app: Some(app.clone()), paths };
-            let answer = match sources.client_of(source).call::<FileBatch>(&request).await {
-                // A pod of an older version is still running.
-                Err(error) if error.id == Problem::POD_NOT_UNDERSTOOD.id => break,
-                answer => answer?.0,
-            };
+            let (answer, _) = sources.client_of(source).call::<FileBatch>(&request).await?;
             for file in answer.files {
                 files.entry((app.clone(), file.document.clone())).or_default().push(file);
             }

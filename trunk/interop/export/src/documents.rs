@@ -2,7 +2,7 @@
 
 use rhizome_api::binding::Binding;
 use rhizome_api::data::{ExportDocument, ExportEvent, ExportRequest};
-use rhizome_api::{ApiError, DataExport, Empty, Problem, SpaceBindings};
+use rhizome_api::{ApiError, DataExport, Empty, SpaceBindings};
 use rhizome_home::client::{Client, Events, Next};
 use std::collections::BTreeMap;
 
@@ -32,13 +32,7 @@ impl Documents {
         client: &Client,
         request: &ExportRequest,
     ) -> Result<Self, ApiError> {
-        let mut bindings = match client.call::<SpaceBindings>(&Empty {}).await {
-            // A pod of an older version has no bindings, and rejects the `space` field.
-            Err(error) if error.id == Problem::POD_NOT_UNDERSTOOD.id => {
-                return Ok(Self::of_space(client, request));
-            }
-            listed => listed?.0.bindings,
-        };
+        let mut bindings = client.call::<SpaceBindings>(&Empty {}).await?.0.bindings;
         bindings.retain(|it| {
             let overlaps =
                 |other: &String| is_within(other, &it.path) || is_within(&it.path, other);

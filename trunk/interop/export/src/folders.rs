@@ -139,11 +139,7 @@ pub(super) async fn write(
     observer: &dyn Observer,
     done: &mut Exported,
 ) -> Result<(), ApiError> {
-    let folders = match client.call::<api::FilesFolders>(&Empty {}).await {
-        // A pod of an older version is still running.
-        Err(error) if error.id == Problem::POD_NOT_UNDERSTOOD.id => Vec::new(),
-        listed => listed?.0.folders,
-    };
+    let folders = client.call::<api::FilesFolders>(&Empty {}).await?.0.folders;
     let mut copier = Copier::new(target, is_space);
     for folder in folders {
         let mut sources = list(client, &folder.id, "", None).await?;

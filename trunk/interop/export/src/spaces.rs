@@ -3,7 +3,7 @@
 use super::{Documents, Exported, Observer, SyncPaths, Target, folders, readme};
 use rhizome_api::data::ExportRequest;
 use rhizome_api::holding::{HoldingStatus, IDENTITY, SPACE};
-use rhizome_api::{ApiError, Empty, Problem, SpaceList, Status};
+use rhizome_api::{ApiError, Empty, SpaceList, Status};
 use rhizome_home::client::Client;
 use rhizome_node::holdings::FOLDER;
 use rhizome_takeout::documents::HOLDING_KIND as ALBUMS;
@@ -22,11 +22,7 @@ pub(super) async fn write(
     all: &mut Exported,
     warnings: &mut Vec<String>,
 ) -> Result<(), ApiError> {
-    let listed = match client.call::<SpaceList>(&Empty {}).await {
-        // A pod of an older version is still running.
-        Err(error) if error.id == Problem::POD_NOT_UNDERSTOOD.id => Vec::new(),
-        listed => listed?.0.spaces,
-    };
+    let listed = client.call::<SpaceList>(&Empty {}).await?.0.spaces;
     let mut spaces =
         Vec::from_iter(listed.into_iter().map(|it| Space { id: it.id, name: it.name }));
     match other_holdings(client, &spaces).await {
