@@ -207,14 +207,7 @@ impl Remote {
     /// Asks to wait until what this device wrote has taken effect.
     async fn settle(&self, timeout: Duration) -> Result<SettleAnswer, ApiError> {
         let (level, timeout_ms) = (Durability::Committed, Some(ms(timeout)));
-        let request = |own| SettleRequest { app: None, own, level, timeout_ms };
-        match self.ask::<DataSettle>(&request(true)).await {
-            // An earlier pod can only wait for the writes of all devices.
-            Err(error) if error.id == Problem::USAGE.id => {
-                self.ask::<DataSettle>(&request(false)).await
-            }
-            answer => answer,
-        }
+        self.ask::<DataSettle>(&SettleRequest { app: None, own: true, level, timeout_ms }).await
     }
 
     pub(crate) async fn settled(&self, timeout: Duration) -> Result<(), Error> {
