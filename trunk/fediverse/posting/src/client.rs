@@ -2,15 +2,14 @@
 
 use crate::document::Name;
 use crate::keyring::Link;
-use crate::protocol::{Health, Protocol, checksum, from_frame, to_frame};
+use crate::protocol::{Health, checksum, from_frame, to_frame};
 use crate::protocol::{PAGE_ENTRIES_MAX, Request, Response, STREAM, Summary};
 use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, PROBLEMS, Problem};
-use rhizome_home::blocking::lock;
 use rhizome_identity::IdentityId;
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::{Identity, Node};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 use tokio::sync::{Mutex, OwnedMutexGuard};
@@ -45,8 +44,6 @@ pub(crate) struct Client {
     pub(crate) identity: Arc<Identity>,
     pub(crate) slot: Arc<Slot>,
     pub(crate) listing: OwnedMutexGuard<Listing>,
-    /// The hosts that have rejected version 2. The next client asks them again.
-    outdated: std::sync::Mutex<BTreeSet<String>>,
 }
 
 impl Slot {
@@ -60,49 +57,21 @@ impl Client {
     pub(crate) async fn lock(node: &Node, identity: &Arc<Identity>) -> Self {
         let slot = Slot::of(node, identity);
         let listing = Arc::clone(&slot.listing).lock_owned().await;
-        Self {
-            identity: Arc::clone(identity),
-            slot,
-            listing,
-            outdated: std::sync::Mutex::default(),
-        }
+        Self { identity: Arc::clone(identity), slot, listing }
     }
 
     pub(crate) async fn call(&self, host: &str, request: Request) -> Result<Response, ApiError> {
-        if !self.is_outdated(host) {
-            match self.exchange(host, &to_frame(Protocol::V2, &request)).await? {
-                (Protocol::V1, Response::Refused { problem, .. })
-                    if problem == Problem::PEER_VERSION.id =>
-                {
-                    lock(&self.outdated).insert(host.to_owned());
-                }
-                (_, response) => return into_result(response),
-            }
-        }
-        let request = match request {
-            Request::ListMoved(_) | Request::CancelMove | Request::Health => {
-                return Err(unexpected());
-            }
-            released => released,
-        };
-        into_result(self.exchange(host, &to_frame(Protocol::V1, &request)).await?.1)
+        into_result(self.exchange(host, &to_frame(&request)).await?)
     }
 
-    /// Whether a host has turned out to know only version 1.
-    pub(crate) fn is_outdated(&self, host: &str) -> bool {
-        lock(&self.outdated).contains(host)
-    }
-
-    /// `None` if the host is too old to tell.
-    pub(crate) async fn health(&self, link: &Link) -> Result<Option<Health>, ApiError> {
-        match self.call(&link.host, Request::Health).await {
-            Ok(Response::Health(health)) => Ok(Some(health)),
-            _ if self.is_outdated(&link.host) => Ok(None),
-            other => Err(other.err().unwrap_or_else(unexpected)),
+    pub(crate) async fn health(&self, link: &Link) -> Result<Health, ApiError> {
+        match self.call(&link.host, Request::Health).await? {
+            Response::Health(health) => Ok(health),
+            _ => Err(unexpected()),
         }
     }
 
-    async fn exchange(&self, host: &str, frame: &[u8]) -> Result<(Protocol, Response), ApiError> {
+    async fn exchange(&self, host: &str, frame: &[u8]) -> Result<Response, ApiError> {
         let facts = Facts::of(&self.identity).await?;
         let member = facts.others().find(|it| it.id.to_string() == host).ok_or_else(host_lost)?;
         let unreachable = || {

@@ -15,7 +15,6 @@ mod life_cycle;
 mod moving;
 mod plan;
 mod protocol;
-mod released;
 mod responder;
 mod store;
 mod sync;

@@ -199,7 +199,7 @@ async fn drain(client: &mut Client, link: &Link) -> Result<(), ApiError> {
 /// Fails while the host has received messages that a limit keeps out of the pod. Apps must still be
 /// signed in then, so that the owner can read them.
 async fn check_messages(client: &mut Client, link: &Link) -> Result<(), ApiError> {
-    if client.health(link).await?.is_none_or(|health| health.unkept == 0) {
+    if client.health(link).await?.unkept == 0 {
         return Ok(());
     }
     let count = sync::run(client, link, None).await?.unkept_messages;

@@ -18,7 +18,7 @@ pub(crate) async fn run(
     progress: Sender<SocialProgress>,
 ) -> Result<SocialMoved, ApiError> {
     let (mut client, mut link) = open(caller).await?;
-    let health = client.health(&link).await?.ok_or_else(unexpected)?;
+    let health = client.health(&link).await?;
     link.moved_to = match (request.target.as_deref(), request.undo) {
         (Some(target), false) => {
             let target = resolve(&client, &link, target).await?;
@@ -35,7 +35,7 @@ pub(crate) async fn run(
     link.save(&client.identity).await?;
     let (mut waiting, mut total) = (0, 0);
     for _ in 0..MOVE_POLLS_MAX {
-        let health = client.health(&link).await?.ok_or_else(unexpected)?;
+        let health = client.health(&link).await?;
         (waiting, total) = (health.unsent_moves, total.max(health.due_moves));
         if health.due_moves == 0 {
             break;

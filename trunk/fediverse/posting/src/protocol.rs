@@ -3,7 +3,7 @@
 use rhizome_activity::delivery::Outage;
 use rhizome_activity::{Address, Item, Kind};
 use rhizome_api::{ApiError, Problem};
-use rhizome_block::{CborError, Version, decode, encode, kind};
+use rhizome_block::{Version, decode, encode, kind};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -23,18 +23,10 @@ kind! {
 }
 
 #[derive(Deserialize, Serialize)]
-struct Frame<T, const N: u8> {
+struct Frame<T> {
     k: CallKind,
-    v: Version<N>,
+    v: Version<2>,
     body: T,
-}
-
-/// A host responds in the version of the request, and in version 1 if it cannot read that.
-#[derive(Clone, Copy, Debug, Eq, PartialEq)]
-pub(crate) enum Protocol {
-    /// Its items have only the fields that [`crate::released`] lists.
-    V1,
-    V2,
 }
 
 #[derive(Deserialize, Serialize)]
@@ -57,11 +49,9 @@ pub(crate) enum Request {
     /// Sends `Move` once, and reports on its delivery.
     Move(String),
     Close,
-    /// Since version 2. Like `List`, from a device that knows that the followers have moved.
+    /// Like `List`, from a device that knows that the followers have moved.
     ListMoved(u64),
-    /// Since version 2.
     CancelMove,
-    /// Since version 2.
     Health,
 }
 
@@ -152,50 +142,56 @@ pub(crate) fn checksum(entries: impl Iterator<Item = (u64, u64)>) -> u32 {
     terms.fold(0, u32::wrapping_add)
 }
 
-pub(crate) fn to_frame(protocol: Protocol, body: &impl Serialize) -> Vec<u8> {
-    let encoded = match protocol {
-        Protocol::V1 => encode(&Frame { k: CallKind, v: Version::<1>, body }),
-        Protocol::V2 => encode(&Frame { k: CallKind, v: Version::<2>, body }),
-    };
-    encoded.expect("a message has a DAG-CBOR form")
+pub(crate) fn to_frame(body: &impl Serialize) -> Vec<u8> {
+    encode(&Frame { k: CallKind, v: Version::<2>, body }).expect("a message has a DAG-CBOR form")
 }
 
-pub(crate) fn from_frame<T: DeserializeOwned + Serialize>(
-    frame: &[u8],
-) -> Result<(Protocol, T), ApiError> {
-    let decoded = match decode::<Frame<T, 2>>(frame) {
-        Err(CborError::Version { .. }) => {
-            decode::<Frame<T, 1>>(frame).map(|frame| (Protocol::V1, frame.body))
-        }
-        other => other.map(|frame| (Protocol::V2, frame.body)),
-    };
+pub(crate) fn from_frame<T: DeserializeOwned + Serialize>(frame: &[u8]) -> Result<T, ApiError> {
+    let decoded = decode::<Frame<T>>(frame).map(|frame| frame.body);
     decoded.map_err(|error| ApiError::from_error(Problem::PEER_VERSION, &error))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rhizome_activity::Post;
 
-    #[test]
-    fn version_1_reads_back() {
-        let item = Some(Item::Post(Box::new(Post { text: "Hello".into(), ..Post::default() })));
-        let upload = Upload { key: "7".into(), item, updated_ms: 1, base: 0, announce: true };
-        let frame = to_frame(Protocol::V1, &Request::Put(Kind::Post, vec![upload]));
-        let frame = rhizome_fixture::check("social-call-v1.cbor", &frame);
-        assert!(from_frame::<Request>(&frame).is_ok());
-        assert!((0..frame.len()).all(|length| from_frame::<Request>(&frame[..length]).is_err()));
+    /// Every kind of item, with every field of version 1 set.
+    const ITEMS_V1: &str = include_str!("../fixtures/social-items-v1.json");
+
+    /// The same items with every field of version 2 set too.
+    const ITEMS_V2: &str = include_str!("../fixtures/social-items-v2.json");
+
+    fn items(fixture: &str) -> Vec<Item> {
+        let items: Vec<Item> = serde_json::from_str(fixture).unwrap();
+        let expected: serde_json::Value = serde_json::from_str(fixture).unwrap();
+        assert_eq!(serde_json::to_value(&items).unwrap(), expected);
+        items
     }
 
     #[test]
-    fn version_2_reads_back_with_every_later_field() {
-        let items =
-            serde_json::from_str::<Vec<Item>>(include_str!("../fixtures/social-items-v2.json"));
+    fn a_frame_reads_back_with_every_field_and_a_truncated_one_is_refused() {
         let stored = |item| Outcome::Stored { revision: 1, item: Some(item) };
-        let entries = Response::Entries(items.unwrap().into_iter().map(stored).collect());
-        let frame =
-            rhizome_fixture::check("social-call-v2.cbor", &to_frame(Protocol::V2, &entries));
-        assert_eq!(from_frame::<Response>(&frame).unwrap().0, Protocol::V2);
-        assert!(decode::<Frame<Response, 1>>(&frame).is_err());
+        let entries = Response::Entries(items(ITEMS_V2).into_iter().map(stored).collect());
+        let frame = rhizome_fixture::check("social-call-v2.cbor", &to_frame(&entries));
+        assert_eq!(to_frame(&from_frame::<Response>(&frame).unwrap()), frame);
+        assert!((0..frame.len()).all(|length| from_frame::<Response>(&frame[..length]).is_err()));
+    }
+
+    #[test]
+    fn a_frame_of_another_version_is_refused() {
+        let read = |version: u8| {
+            let frame = serde_json::json!({ "k": "social-call", "v": version, "body": "locate" });
+            from_frame::<Request>(&encode(&frame).unwrap()).err().map(|error| error.id)
+        };
+        let refused = Some(Problem::PEER_VERSION.id.to_owned());
+        assert_eq!([1, 2, 3].map(read), [refused.clone(), None, refused]);
+    }
+
+    /// Sync markers store the hash of this text.
+    #[test]
+    fn stored_items_of_version_1_keep_their_hash() {
+        for (item, line) in items(ITEMS_V1).iter().zip(ITEMS_V1.lines().skip(1)) {
+            assert_eq!(serde_json::to_string(item).unwrap(), line.trim_end_matches(','));
+        }
     }
 }

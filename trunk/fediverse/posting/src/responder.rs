@@ -2,8 +2,7 @@
 
 use crate::document::hash;
 use crate::protocol::{BATCH_ENTRIES_MAX, Outcome, PAGE_ENTRIES_MAX, Request, Response, Summary};
-use crate::protocol::{Health, Protocol, Upload, checksum, from_frame, to_frame};
-use crate::released;
+use crate::protocol::{Health, Upload, checksum, from_frame, to_frame};
 use rhizome_activity::{Change, Edit, Item, Kind, State, edit, html};
 use rhizome_activity::{conversations, delivery};
 use rhizome_api::{ApiError, Problem};
@@ -11,24 +10,20 @@ use rhizome_home::clock;
 use rhizome_mastodon::{sessions, uploads};
 use rhizome_node::{Identity, Node, PeerStream};
 use rhizome_social::{Account, keep_cached, refused};
-use std::borrow::Cow;
 
 /// Serves one request.
 pub(crate) async fn serve(node: Node, stream: PeerStream) {
     let PeerStream { identity, device, mut sender, mut receiver } = stream;
     let Ok(Some(frame)) = receiver.receive().await else { return };
-    let mut protocol = Protocol::V1;
     let response = async {
         rhizome_host::sponsoring::authorize(&node, &identity, device).await?;
-        let (version, request) = from_frame(&frame)?;
-        protocol = version;
-        respond(&node, &identity, &device.to_string(), request, version).await
+        respond(&node, &identity, &device.to_string(), from_frame(&frame)?).await
     };
     let response = response.await.unwrap_or_else(|error| {
         tracing::debug!(?error, "refused a social request");
         Response::Refused { problem: error.id, message: error.message }
     });
-    if sender.send(&to_frame(protocol, &response)).await.is_ok() {
+    if sender.send(&to_frame(&response)).await.is_ok() {
         let _ = sender.finish().await;
     }
 }
@@ -53,7 +48,6 @@ async fn respond(
     tenant: &Identity,
     device: &str,
     request: Request,
-    protocol: Protocol,
 ) -> Result<Response, ApiError> {
     let account = match &request {
         Request::Create(key) => Some(Account::create(node, tenant, key)?),
@@ -80,13 +74,13 @@ async fn respond(
         Request::List(after) | Request::ListMoved(after) => {
             // Also repairs a revocation that failed when the control log changed.
             revoke_removed(node, tenant).await?;
-            list(&account, after, protocol)?
+            list(&account, after)?
         }
         Request::Get(kind, keys) => {
             let (state, keys) = (account.state()?, keys.iter().take(BATCH_ENTRIES_MAX));
-            Response::Entries(keys.map(|key| stored(&state, kind, key, protocol)).collect())
+            Response::Entries(keys.map(|key| stored(&state, kind, key)).collect())
         }
-        Request::Put(kind, batch) => Response::Entries(put(&account, kind, batch, protocol).await?),
+        Request::Put(kind, batch) => Response::Entries(put(&account, kind, batch).await?),
         Request::GetPicture(name) => {
             Response::Picture(uploads::read(&account, &name)?.map(Into::into))
         }
@@ -125,15 +119,7 @@ fn health(state: &State) -> Health {
     }
 }
 
-/// An item as a device with that protocol gets it.
-fn view(item: &Item, protocol: Protocol) -> Cow<'_, Item> {
-    match protocol {
-        Protocol::V1 => Cow::Owned(released::reduce(item)),
-        Protocol::V2 => Cow::Borrowed(item),
-    }
-}
-
-fn list(account: &Account, after: u64, protocol: Protocol) -> Result<Response, ApiError> {
+fn list(account: &Account, after: u64) -> Result<Response, ApiError> {
     if after == 0 && account.suspended.is_none() {
         uploads::expire(account)?;
     }
@@ -152,33 +138,21 @@ fn list(account: &Account, after: u64, protocol: Protocol) -> Result<Response, A
         key: key.clone(),
         revision: entry.revision,
         updated_ms: entry.updated_ms,
-        hash: entry.item.as_ref().map(|item| hash(&view(item, protocol))),
+        hash: entry.item.as_ref().map(hash),
         bytes: entry.item.as_ref().map_or(0, Item::bytes),
     });
     Ok(Response::Listed { account: account.id.clone(), checksum, entries: entries.collect() })
 }
 
-fn stored(state: &State, kind: Kind, key: &str, protocol: Protocol) -> Outcome {
+fn stored(state: &State, kind: Kind, key: &str) -> Outcome {
     let Some(entry) = state.entry(kind, key) else { return Outcome::Stale };
-    let item = entry.item.as_ref().map(|item| view(item, protocol).into_owned());
-    Outcome::Stored { revision: entry.revision, item }
-}
-
-/// Refuses an edit that would drop fields which the device has never seen.
-fn check_lossless(state: &State, edit: &Edit, protocol: Protocol) -> Result<(), ApiError> {
-    let old = state.item(edit.kind, &edit.key).filter(|_| edit.item.is_some());
-    if protocol == Protocol::V2 || old.is_none_or(released::fits) {
-        return Ok(());
-    }
-    let message = "the change would lose newer settings; update Rhizome on this device";
-    Err(ApiError::new(Problem::FORMAT, message))
+    Outcome::Stored { revision: entry.revision, item: entry.item.clone() }
 }
 
 async fn put(
     account: &Account,
     kind: Kind,
     mut batch: Vec<Upload>,
-    protocol: Protocol,
 ) -> Result<Vec<Outcome>, ApiError> {
     batch.truncate(BATCH_ENTRIES_MAX);
     let (mut edits, mut files) = (Vec::new(), Vec::new());
@@ -198,7 +172,6 @@ async fn put(
             }
             let size = edit.item.as_ref().map_or(0, |item| bytes + item.bytes() as u64);
             let allowed = composed.clone().and_then(|()| account.check_growth(state, size));
-            let allowed = allowed.and_then(|()| check_lossless(state, edit, protocol));
             let planned = allowed.and_then(|()| plan(state, edit, now_ms));
             bytes = if planned.is_ok() { bytes.max(size) } else { bytes };
             let failure = planned.map(|planned| changes.extend(planned)).err();
@@ -208,7 +181,7 @@ async fn put(
     })?;
     uploads::release(account, files)?;
     let (state, both) = (account.state()?, edits.iter().zip(failures));
-    let current = |edit: &Edit| stored(&state, kind, &edit.key, protocol);
+    let current = |edit: &Edit| stored(&state, kind, &edit.key);
     Ok(both.map(|((edit, ..), failure)| failure.unwrap_or_else(|| current(edit))).collect())
 }
 

@@ -85,7 +85,7 @@ async fn with_health(
     link: &Link,
     account: SocialAccount,
 ) -> Result<SocialAccount, ApiError> {
-    let Some(health) = client.health(link).await? else { return Ok(account) };
+    let health = client.health(link).await?;
     Ok(SocialAccount {
         failing_servers: health.outages.into_iter().map(rhizome_social::failing_server).collect(),
         unkept_messages: health.unkept as u64,

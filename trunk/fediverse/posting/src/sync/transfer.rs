@@ -6,7 +6,7 @@ use crate::document::{Document, Marker, Name, hash};
 use crate::keyring::Link;
 use crate::plan::Step;
 use crate::protocol::{Outcome, Request, Response, Upload};
-use crate::{released, store};
+use crate::store;
 use rhizome_activity::{Item, edit};
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::Mutation;
@@ -96,11 +96,6 @@ async fn prepare(client: &Client, link: &Link, task: &Task) -> Result<Option<Upl
     };
     let Some(mut document) = document else { return Ok(Some(deletion)) };
     edit::check(&document.key, &document.item).map_err(|it| rhizome_social::refused(&it))?;
-    if client.is_outdated(&link.host) && !released::fits(&document.item) {
-        let message =
-            "the cloud peer would lose newer settings; ask its operator to update Rhizome";
-        return Err(ApiError::new(Problem::INVALID, message));
-    }
     for file in uploads::files_of(&document.item) {
         let Some(blob) = document.image(&file) else { continue };
         if blob.bytes > picture::BYTES_MAX as u64 {
