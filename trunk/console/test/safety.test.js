@@ -120,10 +120,9 @@ test('a page reaches no file outside its transfers, and none outlives a crash', 
   const { id } = (await send(link, '/transfers', { token })).data;
   const outside = await folderWith('outside', { 'note.md': 'text', 'index.html': '' });
   for (const path of [outside, `${id}/${outside}`, `${id}/..`]) {
-    assert.equal(await status('/v1/import.plan', { kind: 'markdown', path }), 400);
-    for (const source of [{ kind: 'markdown', path }, ['markdown', path, null, null]]) {
-      assert.equal(await status('/v1/import.preview', { source }), 400);
-      assert.equal(await status('/v1/import.run', { source }), 400);
+    for (const request of [{ kind: 'markdown', path }, ['markdown', path, null]]) {
+      assert.equal(await status('/v1/import.plan', request), 400);
+      assert.equal(await status('/v1/import.apply', request), 400);
     }
     assert.equal(await status('/v1/backup.create', { to: path }), 400);
     assert.equal(await status('/v1/snapshot.export', { to: `${path}/backup.car` }), 400);

@@ -6,11 +6,10 @@ use crate::{prompt, render};
 use clap::{Args, Subcommand};
 use rhizome_api::import::{
     ApplyAnswer, ApplyEvent, ApplyRequest, ColumnType, DateOrder, ImportKind, ImportOptions,
-    PlanRequest, RunRequest, TakeoutFolder, UndoRequest,
+    PlanRequest, TakeoutFolder, UndoRequest,
 };
 use rhizome_api::{
-    ApiError, Empty, Exit, ImportApply, ImportList, ImportPlan, ImportPreview, ImportRun,
-    ImportUndo, Method, word,
+    ApiError, Empty, Exit, ImportApply, ImportList, ImportPlan, ImportUndo, Method, word,
 };
 use rhizome_home::client::absolute;
 use serde::de::DeserializeOwned;
@@ -247,27 +246,17 @@ async fn bring(
 ) -> Result<Exit, ApiError> {
     let (path, collection) = (absolute(&args.path)?, args.collection);
     let options = ImportOptions { encoding: args.encoding, date_order: args.date_order, ..options };
-    // Without options, use the methods that a pod of release 0.1.0 also has.
-    let is_plain = options == ImportOptions::default();
-    let source = ApplyRequest { kind, path: path.clone(), collection, batch: args.batch };
-    let request = RunRequest { source, options };
     if args.dry_run {
-        let plan = if is_plain {
-            let request = PlanRequest { kind, path, collection: request.source.collection };
-            context.answer::<ImportPlan>(&request, render::import::plan).await?
-        } else {
-            context.answer::<ImportPreview>(&request, render::import::plan).await?
-        };
+        let request = PlanRequest { kind, path, collection, options };
+        let plan = context.answer::<ImportPlan>(&request, render::import::plan).await?;
         if kind == ImportKind::Auto {
             context.say(&format!("Detected format: {}.", plan.kind.name()));
         }
         context.say("Nothing was changed. Run without --dry-run to import.");
         return Ok(Exit::Ok);
     }
-    let answer = match is_plain {
-        true => follow::<ImportApply>(&request.source, context).await?,
-        false => follow::<ImportRun>(&request, context).await?,
-    };
+    let request = ApplyRequest { kind, path: path.clone(), collection, batch: args.batch, options };
+    let answer = follow(&request, context).await?;
     if !context.json {
         context.print(&render::import::report(&answer, &path, &context.data));
     }
@@ -290,11 +279,8 @@ async fn bring(
 }
 
 /// Starts the import and shows its progress.
-async fn follow<M>(request: &M::Request, context: &Context) -> Result<ApplyAnswer, ApiError>
-where
-    M: Method<Event = ApplyEvent, Answer = ApplyAnswer>,
-{
-    let events = context.client().await?.stream::<M>(request).await?;
+async fn follow(request: &ApplyRequest, context: &Context) -> Result<ApplyAnswer, ApiError> {
+    let events = context.client().await?.stream::<ImportApply>(request).await?;
     Progress::follow(context, "items", events, |progress, event| match event {
         ApplyEvent::Planning { done, bytes } => progress.set(done, None, bytes),
         ApplyEvent::Started { batch } => {

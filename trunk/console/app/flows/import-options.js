@@ -61,7 +61,7 @@ export function importOptions() {
       }
     },
 
-    /** @type {(kind: Api['ImportKind'], path: string) => Api['ImportRunRequest']} */
+    /** @type {(kind: Api['ImportKind'], path: string) => Api['ImportPlanRequest']} */
     request(kind, path) {
       const chosen = [...types].filter(([, type]) => type.value).map(([name, type]) => [name, type.value]);
       const options = {
@@ -72,7 +72,7 @@ export function importOptions() {
         id_column: given(idColumn),
         column_types: Object.fromEntries(chosen),
       };
-      return { source: { kind, path, collection: given(collection) }, options };
+      return { kind, path, collection: given(collection), options };
     },
   };
 }

@@ -82,12 +82,12 @@ function configure(context, modal, path, picked) {
     const signal = AbortSignal.any([modal.signal, running.signal]);
     options.showFor(kinds[format.selectedIndex]);
     const request = options.request(kinds[format.selectedIndex], path);
-    const planning = context.backend.call('import.preview', request, { signal });
+    const planning = context.backend.call('import.plan', request, { signal });
     const planned = await planning.catch((error) => {
-      if (request.source.kind !== 'auto' || !/no supported format/.test(error.message)) throw error;
+      if (request.kind !== 'auto' || !/no supported format/.test(error.message)) throw error;
     });
     if (!planned) return offerFiles(context, modal, picked);
-    format.value = request.source.kind = planned.kind;
+    format.value = request.kind = planned.kind;
     options.showFor(planned.kind, planned.sample);
     return preview(context, modal, request, planned);
   };
@@ -123,7 +123,7 @@ async function upload(modal, transfer, files) {
   await Promise.all(Array.from({ length: PARALLEL_UPLOADS }, work)).finally(() => queue.splice(0));
 }
 
-/** @type {(context: Context, modal: Dialog, request: Api['ImportRunRequest'], plan: Api['ImportPlanAnswer']) => Node} */
+/** @type {(context: Context, modal: Dialog, request: Api['ImportPlanRequest'], plan: Api['ImportPlanAnswer']) => Node} */
 function preview({ backend, monitor }, modal, request, plan) {
   const total = plan.new + plan.updated;
   const noun = plan.takeout ? 'item' : 'document';
@@ -158,7 +158,7 @@ function preview({ backend, monitor }, modal, request, plan) {
   const extra = button('Cancel', modal.close, { kind: 'quiet' });
   return form({ submit: `Import ${count(total, noun)}`, extra }, summary, async (report) => {
     const result = await backend.call(
-      'import.run',
+      'import.apply',
       request,
       {
         signal: modal.signal,

@@ -153,6 +153,9 @@ pub struct PlanRequest {
     /// The target collection. The default depends on the format.
     #[serde(default)]
     pub collection: Option<String>,
+    /// Overrides for ambiguous input, such as the header row or the encoding.
+    #[serde(default)]
+    pub options: ImportOptions,
 }
 
 /// The import preview.
@@ -291,14 +294,7 @@ pub struct ApplyRequest {
     /// The name of an interrupted batch to resume. Generated if omitted.
     #[serde(default)]
     pub batch: Option<String>,
-}
-
-/// An import with overrides for ambiguous input.
-#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
-pub struct RunRequest {
-    /// What to import. A preview ignores its `batch`.
-    pub source: ApplyRequest,
-    /// How to read it.
+    /// Overrides for ambiguous input, such as the header row or the encoding.
     #[serde(default)]
     pub options: ImportOptions,
 }

@@ -728,12 +728,6 @@ with_folder_rows! {
     /// Lists the imports so far.
     ImportList = "import.list": Empty => import::ListAnswer
         { apps: No, space: Named, lens: No, console: Yes, audit: No };
-    /// As `import.plan`, with options such as the header row or the encoding.
-    ImportPreview = "import.preview": import::RunRequest => import::PlanAnswer
-        { apps: No, space: Named, lens: No, console: File("/source/path"), audit: No };
-    /// As `import.apply`, with options such as the header row or the encoding.
-    ImportRun = "import.run": import::RunRequest => import::ApplyAnswer, import::ApplyEvent
-        { apps: No, space: Named, lens: No, console: File("/source/path"), audit: No };
     /// Saves attachments as files in a folder on the pod's computer.
     FileSave = "file.save": file::SaveRequest => file::SaveAnswer, file::SaveEvent
         { apps: No, space: Bindable(Plain), lens: No, console: File("/to"), audit: No };

@@ -25,8 +25,8 @@ pub use source::open as open_source;
 use async_trait::async_trait;
 use ledger::Ledger;
 use rhizome_api::import::{
-    ApplyAnswer, ApplyEvent, ApplyRequest, ImportKind, ImportOptions, Item, ListAnswer, Loss,
-    PlanAnswer, PlanRequest, RunRequest, SampleDocument, UndoAnswer, UndoRequest, Unlisted,
+    ApplyAnswer, ApplyEvent, ApplyRequest, ImportKind, Item, ListAnswer, Loss, PlanAnswer,
+    PlanRequest, SampleDocument, UndoAnswer, UndoRequest, Unlisted,
 };
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, Mutation};
@@ -63,41 +63,23 @@ pub fn register(features: &mut Features) {
         stream ImportApply => apply;
         plain ImportUndo => undo;
         bare ImportList => list;
-        plain ImportPreview => preview;
-        stream ImportRun => run;
     }
 }
 
-/// Previews an import with default options.
-async fn plan(caller: &Caller, request: PlanRequest) -> Result<PlanAnswer, ApiError> {
-    let PlanRequest { kind, path, collection } = request;
-    let source = ApplyRequest { kind, path, collection, batch: None };
-    preview(caller, RunRequest { source, options: ImportOptions::default() }).await
-}
-
-/// Imports with default options.
-async fn apply(
-    caller: &Caller,
-    source: ApplyRequest,
-    events: mpsc::Sender<ApplyEvent>,
-) -> Result<ApplyAnswer, ApiError> {
-    run(caller, RunRequest { source, options: ImportOptions::default() }, events).await
-}
-
 /// Previews an import.
-async fn preview(caller: &Caller, request: RunRequest) -> Result<PlanAnswer, ApiError> {
+async fn plan(caller: &Caller, request: PlanRequest) -> Result<PlanAnswer, ApiError> {
     let mut job = Job::new(caller.identity()?, request)?;
     on_pool(move || job.plan()).await
 }
 
 /// Imports.
-async fn run(
+async fn apply(
     caller: &Caller,
-    request: RunRequest,
+    request: ApplyRequest,
     events: mpsc::Sender<ApplyEvent>,
 ) -> Result<ApplyAnswer, ApiError> {
-    let batch = request.source.batch.clone();
-    let mut job = Job::new(caller.identity()?, request)?;
+    let ApplyRequest { kind, path, collection, batch, options } = request;
+    let mut job = Job::new(caller.identity()?, PlanRequest { kind, path, collection, options })?;
     on_pool(move || apply::apply(&mut job, batch, &events)).await
 }
 
@@ -142,8 +124,8 @@ struct Job {
 }
 
 impl Job {
-    fn new(identity: Arc<Identity>, request: RunRequest) -> Result<Self, ApiError> {
-        let ApplyRequest { kind, path, collection, .. } = request.source;
+    fn new(identity: Arc<Identity>, request: PlanRequest) -> Result<Self, ApiError> {
+        let PlanRequest { kind, path, collection, options } = request;
         if let Some(collection) = &collection {
             let any = rhizome_request::collection(collection)?.doc("any");
             if any.is_ok_and(|any| rhizome_request::is_note(rhizome_request::DEFAULT_APP, &any)) {
@@ -159,8 +141,8 @@ impl Job {
             return Err(ApiError::new(Problem::USAGE, message));
         }
         let runtime = tokio::runtime::Handle::current();
-        let takeout = takeout::Settings::new(&request.options)?;
-        let options = options::convert(request.options)?;
+        let takeout = takeout::Settings::new(&options)?;
+        let options = options::convert(options)?;
         let is_detected = kind == ImportKind::Auto;
         Ok(Self { identity, kind, is_detected, path, collection, options, takeout, runtime })
     }

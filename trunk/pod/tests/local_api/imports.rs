@@ -434,7 +434,8 @@ async fn one_note(pod: &TestPod) -> (tempfile::TempDir, String, String) {
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("a.md"), "first").unwrap();
     let (kind, path) = (ImportKind::Markdown, dir.path().display().to_string());
-    let plan = pod.call::<ImportPlan>(&PlanRequest { kind, path, collection: None }).await.unwrap();
+    let plan = PlanRequest { kind, path, ..PlanRequest::default() };
+    let plan = pod.call::<ImportPlan>(&plan).await.unwrap();
     let batch = apply(pod, dir.path()).await.1.batch;
     (dir, plan.sample[0].path.clone(), batch)
 }
@@ -485,7 +486,8 @@ async fn an_edit_stays_that_is_made_while_an_import_stores_attachments() {
 async fn nothing_is_imported_among_the_notes_of_the_pod() {
     let (pod, dir) = (TestPod::new().await, tempfile::tempdir().unwrap());
     let (kind, path) = (ImportKind::Markdown, dir.path().display().to_string());
-    let hidden = PlanRequest { kind, path, collection: Some("imports".into()) };
+    let hidden =
+        PlanRequest { kind, path, collection: Some("imports".into()), ..Default::default() };
     let refused = pod.call::<ImportPlan>(&hidden).await.unwrap_err();
     assert!(refused.message.contains("is reserved"), "{refused:?}");
 }
