@@ -22,8 +22,8 @@ use std::sync::LazyLock;
 
 /// The release, and the commit if `build.rs` found one.
 static VERSION: LazyLock<String> = LazyLock::new(|| match option_env!("RHIZOME_COMMIT") {
-    Some(commit) => format!("{} ({commit})", rhizome_api::pod::RELEASE),
-    None => rhizome_api::pod::RELEASE.to_owned(),
+    Some(commit) => format!("{} ({commit})", env!("CARGO_PKG_VERSION")),
+    None => env!("CARGO_PKG_VERSION").to_owned(),
 });
 
 /// What every help page looks like: what it is, how it is used, then everything else.

@@ -179,7 +179,7 @@ impl Context {
 
     /// Says so if the pod runs another program than this one.
     fn warn_if_outdated(&self, ping: &PingAnswer) {
-        let what = if !ping.version.is_empty() && ping.version != rhizome_api::pod::RELEASE {
+        let what = if !ping.version.is_empty() && ping.version != env!("CARGO_PKG_VERSION") {
             format!("the running pod has version {}", ping.version)
         } else if ping.replaced {
             "rhizome was updated since the pod started".to_owned()

@@ -31,7 +31,7 @@ const UNAVAILABLE: u8 = 3;
 
 /// Starts Rhizome, opens its window, and stays in the tray to show notifications.
 #[derive(Parser)]
-#[command(name = "rhizome-desktop", version = rhizome_api::pod::RELEASE)]
+#[command(name = "rhizome-desktop", version)]
 struct Arguments {
     /// The data folder [default: the same as for `rhizome`]
     #[arg(long)]

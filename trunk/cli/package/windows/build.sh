@@ -13,7 +13,7 @@ readonly TRIPLE=x86_64-pc-windows-gnu
 root=$(realpath "$(dirname "$0")/../../../..")
 target=$(realpath -m "${CARGO_TARGET_DIR:-$root/target}")
 out=$target/dist binaries='' compress=auto
-version=$(sed -n 's/^pub const RELEASE: &str = "\(.*\)";$/\1/p' "$root/trunk/documents/api/src/pod.rs")
+version=$(sed -n 's/^version = "\(.*\)"$/\1/p' "$root/Cargo.toml")
 while (($#)); do
   case $1 in
     --out) out=$(realpath -m "${2:?--out needs a folder}"); shift ;;

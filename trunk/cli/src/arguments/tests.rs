@@ -379,7 +379,8 @@ fn help_of_a_verb() {
 #[test]
 fn the_version_names_the_release_and_the_commit() {
     let shown = command().render_version();
-    let commit = shown.trim().strip_prefix("rhizome 0.2.0").unwrap().trim_matches([' ', '(', ')']);
+    let release = concat!("rhizome ", env!("CARGO_PKG_VERSION"));
+    let commit = shown.trim().strip_prefix(release).unwrap().trim_matches([' ', '(', ')']);
     let is_checkout = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../.git").exists();
     assert_eq!(commit.len() >= 8, is_checkout, "{shown}");
     assert!(commit.chars().all(|digit| digit.is_ascii_hexdigit()), "{shown}");

@@ -3,10 +3,6 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The release's number. Crates and npm packages keep the version 0.1.0, because released guides
-/// name it in dependency declarations.
-pub const RELEASE: &str = "0.2.0";
-
 /// Information about the running pod.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct PingAnswer {

@@ -49,7 +49,7 @@ pub fn serve(config: Config) -> BoxFuture<'static, Result<(), ApiError>> {
 impl ServerHandler for Server {
     fn get_info(&self) -> ServerConfig {
         ServerConfig::new(ServerCapabilities::builder().enable_tools().build())
-            .with_server_info(Implementation::new("rhizome", rhizome_api::pod::RELEASE))
+            .with_server_info(Implementation::new("rhizome", env!("CARGO_PKG_VERSION")))
             .with_instructions(INSTRUCTIONS)
     }
 

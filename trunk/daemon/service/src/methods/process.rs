@@ -5,7 +5,7 @@ use rhizome_api::{ApiError, Empty, Problem};
 use rhizome_node::Caller;
 
 /// The version of the pod.
-pub const VERSION: &str = rhizome_api::pod::RELEASE;
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// Says that the pod is there.
 pub async fn ping(caller: &Caller) -> Result<PingAnswer, ApiError> {

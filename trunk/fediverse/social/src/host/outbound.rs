@@ -234,7 +234,7 @@ fn build(settings: &PodSettings) -> reqwest::Result<reqwest::Client> {
         // An idle connection to each follower's server would exhaust the file descriptors.
         .pool_max_idle_per_host(0)
         .dns_resolver(Resolver(networks.collect()))
-        .user_agent(format!("Rhizome/{}", rhizome_api::pod::RELEASE))
+        .user_agent(concat!("Rhizome/", env!("CARGO_PKG_VERSION")))
         .build()
 }
 

@@ -24,7 +24,7 @@ struct Health {
 async fn show(page: &Page) -> Result<View, ApiError> {
     let checks = page.call::<AdminHealth>(Empty {}).await?.checks;
     let facts = [
-        ("Version", rhizome_api::pod::RELEASE.to_owned()),
+        ("Version", env!("CARGO_PKG_VERSION").to_owned()),
         ("Started", page.time(&page.node.started_ms())),
         ("Addresses", page.node.told_addresses().join(", ")),
     ];

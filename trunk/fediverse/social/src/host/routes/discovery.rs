@@ -65,7 +65,7 @@ pub(super) async fn nodeinfo(State(node): State<Node>, headers: HeaderMap) -> Re
     let total = account_count(&node, &domain(&node, &headers)?)?;
     let response = json!({
         "version": "2.0",
-        "software": { "name": "rhizome", "version": rhizome_api::pod::RELEASE },
+        "software": { "name": "rhizome", "version": env!("CARGO_PKG_VERSION") },
         "protocols": ["activitypub"],
         "services": { "inbound": [], "outbound": [] },
         "openRegistrations": false,
