@@ -32,8 +32,7 @@ pub(super) async fn show(stage: &mut Stage<'_>, chosen: Chosen) -> Result<(), Ap
     let request = ApplyRequest {
         kind: chosen.kind,
         path: path.display().to_string(),
-        collection: None,
-        batch: None,
+        ..ApplyRequest::default()
     };
     let since = Instant::now();
     let expected = RefCell::new(None);

@@ -65,7 +65,7 @@ async fn an_import_is_planned_applied_and_repeated_without_effect() {
     let plan = PlanRequest {
         kind: ImportKind::Markdown,
         path: vault.path().display().to_string(),
-        collection: None,
+        ..PlanRequest::default()
     };
     let planned = pod.call::<ImportPlan>(&plan).await.unwrap();
     assert_eq!((planned.new, planned.attachments, planned.collection.as_str()), (252, 1, "notes"));
