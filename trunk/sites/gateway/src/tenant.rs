@@ -94,8 +94,7 @@ async fn send(caller: &Caller, command: &Command) -> Result<bytes::Bytes, ApiErr
         receiver.receive().await.ok()?
     };
     timeout(RESPONSE_TIMEOUT, exchange).await.ok().flatten().ok_or_else(|| {
-        ApiError::new(Problem::PEER_UNREACHABLE, "the cloud peer did not respond")
-            .hint("try again; if it runs a version without a gateway, ask its operator to update")
+        ApiError::new(Problem::PEER_UNREACHABLE, "the cloud peer did not respond").hint("try again")
     })
 }
 

@@ -40,8 +40,6 @@ pub(crate) async fn list(caller: &Caller) -> Result<LinksAnswer, ApiError> {
                 statuses.extend(found);
                 responded.push(client.id());
             }
-            // A host that does not support links serves none.
-            Err(error) if error.id == Problem::PEER_VERSION.id => {}
             Err(_) => answer.unreachable.push(client.name.clone()),
         }
     }
