@@ -44,6 +44,7 @@ pub const TABLE: &[Row] = &[
     pure("trunk/documents/lines", &["root/block", "trunk/documents/schema"]),
     pure("trunk/documents/files", &["trunk/documents/schema"]),
     pure("trunk/documents/picture", &[]),
+    pure("trunk/documents/text", &[]),
     pure("trunk/folders/folder", &["root/block", "trunk/documents/files"]),
     pure("trunk/folders/extract", &[]),
     pure("trunk/sites/worker", &[]),
@@ -64,7 +65,12 @@ pub const TABLE: &[Row] = &[
     ),
     pure(
         "trunk/documents/import",
-        &["trunk/documents/schema", "trunk/documents/lines", "trunk/documents/files"],
+        &[
+            "trunk/documents/schema",
+            "trunk/documents/lines",
+            "trunk/documents/files",
+            "trunk/documents/text",
+        ],
     ),
     pure("trunk/documents/api", &["trunk/documents/schema"]),
     pure(
@@ -559,6 +565,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/folders/searching",
         &[
+            "trunk/documents/text",
             "root/block",
             "root/log",
             "trunk/documents/schema",
