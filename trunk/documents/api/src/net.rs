@@ -69,7 +69,7 @@ pub struct NetProbe {
     pub websocket: bool,
     /// The round-trip time, if the probe succeeded.
     pub round_trip_ms: Option<u64>,
-    /// This pod's UDP address as the peer sees it. Older peers do not report it.
+    /// This pod's UDP address as the peer sees it.
     pub observed: Option<String>,
     /// Why the probe failed.
     pub error: Option<String>,

@@ -5,8 +5,7 @@
 use crate::Node;
 use crate::peers::dialer::{Dial, Route};
 use crate::peers::handshakes::unproven;
-use rhizome_channel::LINK_NAME;
-use rhizome_net::{ConnectError, Expect, Incoming, Link, LinkError};
+use rhizome_net::{ConnectError, Expect, Incoming, Link};
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -16,7 +15,7 @@ pub const NAME: &str = "echo.rhizome";
 /// How much the probe sends in each direction.
 const BYTES: usize = 64 << 10;
 
-/// The kind of its stream. Linking, which all versions serve, has another.
+/// The kind of its stream.
 const STREAM: u8 = 0xEC;
 
 /// How long the exchange may take.
@@ -40,24 +39,16 @@ pub async fn answer(_: Node, Incoming { link, .. }: Incoming) {
 ///
 /// Fails if the handshake does.
 pub async fn carries(node: &Node, route: &Route) -> Result<bool, ConnectError> {
-    let dial = |name| Dial::new(node, name, Expect::Any).over(route.clone());
-    let link = match dial(NAME).await {
-        Err(ConnectError::UnknownName { .. }) => dial(LINK_NAME).await?,
-        link => link?,
-    };
+    let link = Dial::new(node, NAME, Expect::Any).over(route.clone()).await?;
     let outcome = timeout(TIMEOUT, exchange(&link)).await;
     link.close(0, "probe finished");
-    Ok(outcome.unwrap_or(false))
+    Ok(outcome.is_ok_and(|echoed| echoed.is_some()))
 }
 
-/// An older pod closes the connection in response to the stream, which also takes a round trip.
-async fn exchange(link: &Link) -> bool {
-    let echoed = async {
-        let (mut sender, mut receiver) = link.open(STREAM).await.ok()?;
-        sender.send(&vec![0; BYTES]).await.ok()?;
-        sender.finish().await.ok()?;
-        receiver.receive().await.ok()?.filter(|frame| frame.len() == BYTES)
-    };
-    echoed.await.is_some()
-        || link.name() != NAME && matches!(link.closed().await, LinkError::ClosedByPeer { .. })
+/// Sends a frame, and returns `None` unless it comes back whole.
+async fn exchange(link: &Link) -> Option<()> {
+    let (mut sender, mut receiver) = link.open(STREAM).await.ok()?;
+    sender.send(&vec![0; BYTES]).await.ok()?;
+    sender.finish().await.ok()?;
+    (receiver.receive().await.ok()??.len() == BYTES).then_some(())
 }

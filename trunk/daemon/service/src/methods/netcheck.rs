@@ -5,10 +5,9 @@ mod diagnosis;
 use futures_util::future::join_all;
 use rhizome_api::net::{NetCheckAnswer, NetCheckRequest, NetProbe};
 use rhizome_api::{ApiError, DeviceKind};
-use rhizome_channel::LINK_NAME;
 use rhizome_enroll::add_host::parse;
 use rhizome_home::addresses_of;
-use rhizome_net::{ConnectError, Expect, Incoming, LinkError};
+use rhizome_net::{Expect, Incoming, LinkError};
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::peers::dialer::{Dial, Route};
 use rhizome_node::peers::path_probe;
@@ -87,19 +86,12 @@ async fn probe_route(node: &Node, route: Route, mut probe: NetProbe) -> NetProbe
 }
 
 async fn handshake(node: &Node, route: &Route, mut probe: NetProbe) -> NetProbe {
-    let dial = |name| Dial::new(node, name, Expect::Any).over(route.clone());
-    let connected = match dial(PROBE_NAME).await {
-        // An older pod. All versions serve linking.
-        Err(ConnectError::UnknownName { .. }) => dial(LINK_NAME).await,
-        outcome => outcome,
-    };
-    let link = match connected {
+    let link = match Dial::new(node, PROBE_NAME, Expect::Any).over(route.clone()).await {
         Ok(link) => link,
         Err(error) => return NetProbe { error: Some(error.to_string()), ..probe },
     };
     probe.round_trip_ms = link.rtt().as_millis().try_into().ok();
     if !probe.websocket
-        && link.name() == PROBE_NAME
         && let Ok(LinkError::ClosedByPeer { reason, .. }) =
             timeout(REPORT_TIMEOUT, link.closed()).await
     {
