@@ -4,6 +4,7 @@ use crate::arguments::Global;
 use crate::daemon;
 use crate::format::{clean_json, clean_line};
 use crate::look::{ColorFacts, Look, Tone};
+use crate::service::Service;
 use anstream::{AutoStream, ColorChoice};
 use rhizome_api::pod::PingAnswer;
 use rhizome_api::{ApiError, Envelope, Method, Problem, StreamLine};
@@ -167,8 +168,12 @@ impl Context {
         if self.verbose > 0 {
             self.say(&format!("connected to pod (pid {}, version {})", ping.pid, ping.version));
         }
-        if self.staying.is_none() {
-            self.warn_if_outdated(&ping);
+        self.check_version(&ping)?;
+        if ping.replaced && self.staying.is_none() {
+            self.warn(&format!(
+                "rhizome was updated since the pod started; {}",
+                self.how_to_restart()
+            ));
         }
         let client = self.staying.clone().unwrap_or(client);
         Ok(match &self.space {
@@ -177,18 +182,25 @@ impl Context {
         })
     }
 
-    /// Says so if the pod runs another program than this one.
-    fn warn_if_outdated(&self, ping: &PingAnswer) {
-        let what = if !ping.version.is_empty() && ping.version != env!("CARGO_PKG_VERSION") {
-            format!("the running pod has version {}", ping.version)
-        } else if ping.replaced {
-            "rhizome was updated since the pod started".to_owned()
+    /// Refuses a pod of another release. Another build of this release is accepted.
+    fn check_version(&self, ping: &PingAnswer) -> Result<(), ApiError> {
+        let (theirs, ours) = (clean_line(&ping.version), env!("CARGO_PKG_VERSION"));
+        if theirs == ours {
+            return Ok(());
+        }
+        let message = format!("the running pod has version {theirs}, but this command has {ours}");
+        Err(ApiError::new(Problem::POD_NOT_UNDERSTOOD, message).hint(self.how_to_restart()))
+    }
+
+    fn how_to_restart(&self) -> &'static str {
+        if Service::of(&self.dir).is_installed() {
+            "restart its service: rhizome service install"
+        } else if rhizome_pod::is_host(&self.dir) {
+            // A host that is merely stopped stays off, for all its tenants.
+            "restart its service"
         } else {
-            return;
-        };
-        // A host that is merely stopped stays off, for all its tenants.
-        let how = if rhizome_pod::is_host(&self.dir) { "its service" } else { "it: rhizome stop" };
-        self.warn(&format!("{what}; restart {how}"));
+            "restart it: rhizome stop"
+        }
     }
 
     /// The same without messages or progress, for work in the background.
@@ -196,7 +208,8 @@ impl Context {
         Self { quiet: true, animate: false, ask: false, ..self.clone() }
     }
 
-    /// A client of the pod if one runs; none is started.
+    /// A client of the pod if one runs; none is started. The pod may be of another release, so that
+    /// `stop` and `service install` can replace it.
     pub(crate) async fn running_client(&self) -> Result<Option<Client>, ApiError> {
         match self.patiently(daemon::reach(&self.dir, false)).await? {
             Ok((client, _)) => Ok(Some(client)),

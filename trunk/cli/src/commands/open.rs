@@ -3,7 +3,7 @@
 use crate::context::Context;
 use clap::Args;
 use rhizome_api::console::OpenRequest;
-use rhizome_api::{ApiError, ConsoleOpen, Exit, Problem};
+use rhizome_api::{ApiError, ConsoleOpen, Exit};
 
 /// Flags of `open`.
 #[derive(Args, Debug)]
@@ -20,12 +20,7 @@ pub(crate) struct OpenArgs {
 /// Prints a sign-in link and starts the browser.
 pub(super) async fn perform(args: OpenArgs, context: &Context) -> Result<Exit, ApiError> {
     let client = context.client().await?;
-    let printed = client.call::<ConsoleOpen>(&OpenRequest::default()).await;
-    let (printed, warnings) =
-        printed.map_err(|error| match error.id == Problem::POD_NOT_UNDERSTOOD.id {
-            true => error.hint("rhizome stop, then rhizome open"),
-            false => error,
-        })?;
+    let (printed, warnings) = client.call::<ConsoleOpen>(&OpenRequest::default()).await?;
     if !args.no_browser {
         // A second key, because other users can read the browser's command line.
         let (link, _) = client.call::<ConsoleOpen>(&OpenRequest { same_user: true }).await?;

@@ -59,7 +59,7 @@ pub(crate) async fn perform(args: SearchArgs, context: &Context) -> Result<Exit,
     if covers_files {
         match search_contents(&client, &inside, context).await {
             Ok(found) => contents = found,
-            // The pod may be an earlier release, or part of an app without folders.
+            // The pod may be part of an app without folders.
             Err(error) => warnings.push(format!("cannot search inside files: {}", error.message)),
         }
     }

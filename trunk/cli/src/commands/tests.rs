@@ -10,7 +10,11 @@ use served::{JSON, LINES, Served, serve};
 const PING: Served = (
     "pod.ping",
     JSON,
-    &[r#"{"schema":"rhizome.pod.ping/1","ok":true,"data":{"version":"","pid":1}}"#],
+    &[concat!(
+        r#"{"schema":"rhizome.pod.ping/1","ok":true,"data":{"version":""#,
+        env!("CARGO_PKG_VERSION"),
+        r#"","pid":1}}"#
+    )],
 );
 
 const IN_USE: Served = (
@@ -93,6 +97,28 @@ async fn an_answer_is_data_and_what_may_come_next_a_message() {
     "#]],
     )
     .await;
+}
+
+#[tokio::test]
+async fn a_pod_of_another_release_is_refused_but_can_be_stopped() {
+    const OLD: Served = (
+        "pod.ping",
+        JSON,
+        &[r#"{"schema":"rhizome.pod.ping/1","ok":true,"data":{"version":"0.2.0","pid":1}}"#],
+    );
+    const STOP: Served =
+        ("pod.stop", JSON, &[r#"{"schema":"rhizome.pod.stop/1","ok":true,"data":{}}"#]);
+    let dir = serve(&[OLD, STOP]).await;
+    let mut context = Context::for_tests();
+    context.dir = dir.path().to_owned();
+    let command = |word: &str| arguments::read(&["rhizome".into(), word.into()]).unwrap().command;
+
+    let error = super::perform(command("status"), &context).await.unwrap_err();
+    assert_eq!((error.exit, error.hint.as_deref()), (11, Some("restart it: rhizome stop")));
+    assert!(error.message.starts_with("the running pod has version 0.2.0, but"), "{error:?}");
+
+    super::perform(command("stop"), &context).await.unwrap();
+    assert!(context.written().contains("The pod has stopped."), "{}", context.written());
 }
 
 #[tokio::test]

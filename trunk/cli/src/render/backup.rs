@@ -26,10 +26,6 @@ pub(super) fn notes(answer: &ExportAnswer, look: &Look) -> String {
         out += &format!("  {spaces} in {}.spaces; keep both.\n", clean_line(&answer.path));
     }
     out += &holdings(&answer.holdings, look);
-    // A pod of an older version reports only these.
-    if answer.holdings.is_empty() {
-        out.extend(answer.spaces_failed.iter().map(|failure| clean_line(failure) + "\n"));
-    }
     if answer.set_aside > 0 {
         let set_aside = counted(answer.set_aside, "change is", "changes are");
         out += &format!("{set_aside} quarantined and not in the backup: rhizome quarantine list\n");

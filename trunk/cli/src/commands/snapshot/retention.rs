@@ -50,10 +50,13 @@ pub(super) async fn perform(args: RetentionArgs, context: &Context) -> Result<()
 
 /// Asks the owner of an identity that has no retention yet. It does not wait for the answer.
 pub(crate) async fn ask_if_undecided(context: &Context, client: &Client) {
-    // The pod may run an earlier release.
-    let Ok((answer, _)) = client.call::<SnapshotRetention>(&RetentionRequest::default()).await
-    else {
-        return;
+    let answer = match client.call::<SnapshotRetention>(&RetentionRequest::default()).await {
+        Ok((answer, _)) => answer,
+        // The status reports an identity that is not open.
+        Err(error) if error.id != Problem::POD_NOT_UNDERSTOOD.id => return,
+        Err(error) => {
+            return context.warn(&format!("cannot read the retention: {}", error.message));
+        }
     };
     if answer.undecided && answer.may_change {
         context.say("All earlier versions and deleted attachments are kept. Should they expire?");
