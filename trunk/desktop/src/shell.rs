@@ -8,7 +8,8 @@ use rhizome_api::calendar::RemindersRequest;
 use rhizome_api::console::OpenRequest;
 use rhizome_api::folder::{FolderRequest, FolderStatus};
 use rhizome_api::{
-    CalendarReminders, ConsoleOpen, Empty, FolderList, FolderPause, FolderResume, Method, Status,
+    CalendarReminders, ConsoleOpen, Empty, FolderList, FolderPause, FolderResume, Method, PodPing,
+    Status,
 };
 use rhizome_home::client::Client;
 use rhizome_home::clock;
@@ -63,7 +64,7 @@ impl Shell {
         (self.updates)(Update::View(summary::starting()));
         let mut result = match with_window {
             true => self.perform(Action::Open(Page::Home)),
-            false => start_pod(&self.instance),
+            false => start_pod(&self.instance, &self.pod),
         };
         loop {
             if let Err(error) = result {
@@ -157,12 +158,22 @@ impl Pod {
 }
 
 /// Any command starts the pod. This one also works before the first identity exists.
-fn start_pod(instance: &Instance) -> io::Result<()> {
-    instance.rhizome(&["identity", "list"]).map(drop)
+///
+/// After an update, commands refuse the pod of the previous release, so it is restarted. A host is
+/// left to its operator, because it would stay off.
+fn start_pod(instance: &Instance, pod: &Pod) -> io::Result<()> {
+    let start = || instance.rhizome(&["identity", "list"]).map(drop);
+    let Err(error) = start() else { return Ok(()) };
+    let is_replaced = pod.call::<PodPing>(&Empty {}).is_ok_and(|ping| ping.replaced);
+    if !is_replaced || rhizome_home::is_host(instance.dir()) {
+        return Err(error);
+    }
+    instance.rhizome(&["stop"])?;
+    start()
 }
 
 fn open(instance: &Instance, pod: &Pod, page: Page) -> io::Result<()> {
-    start_pod(instance)?;
+    start_pod(instance, pod)?;
     if !platform::has_display() {
         return Err(io::Error::other("cannot open a window: this session has no display"));
     }
