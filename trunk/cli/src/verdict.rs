@@ -2,15 +2,15 @@
 
 use crate::format::{clean_line, count};
 use crate::look::{Look, Tone};
-use rhizome_api::safety::{self, Risk, RiskKind, Safety, SafetyLevel};
+use rhizome_api::safety::{Risk, RiskKind, Safety, SafetyLevel};
 use rhizome_api::status::StatusAnswer;
 
 /// The most paths that are shown for one risk. `--json` has more.
 const SHOWN_MAX: usize = 10;
 
-/// The pod's verdict. A pod of an earlier release returns none, so its status is judged here.
+/// The pod's verdict.
 pub(crate) fn of(status: &StatusAnswer) -> Safety {
-    status.safety.clone().unwrap_or_else(|| safety::of_pod(status, Vec::new()))
+    status.safety.clone().unwrap_or_default()
 }
 
 /// The sentence, followed by the suggested command.
@@ -72,10 +72,9 @@ mod tests {
 
     #[test]
     fn the_verdict_of_the_pod_is_shown_with_its_hint() {
-        let mut status = StatusAnswer::default();
-        assert_eq!(summary(&of(&status)), "This pod has no identity yet.");
         let (sentence, hint) = ("Untested.".to_owned(), Some("rhizome recovery test".to_owned()));
-        status.safety = Some(Safety { sentence, hint, ..Safety::default() });
+        let safety = Some(Safety { sentence, hint, ..Safety::default() });
+        let status = StatusAnswer { safety, ..StatusAnswer::default() };
         assert_eq!(summary(&of(&status)), "Untested: rhizome recovery test");
     }
 

@@ -129,10 +129,16 @@ fn pod() -> StatusAnswer {
     }
 }
 
+/// Renders a status with the verdict that a pod would add.
+fn judged_status(status: &StatusAnswer, look: &Look) -> String {
+    let safety = Some(rhizome_api::safety::of_pod(status, Vec::new()));
+    render::status::status(&StatusAnswer { safety, ..status.clone() }, look)
+}
+
 #[test]
 fn status_of_a_pod_that_is_safe() {
     check(
-        &render::status::status(&pod(), &LOOK),
+        &judged_status(&pod(), &LOOK),
         &expect![[r#"
             Ana on laptop  0.1.0 · /home/ana/.local/share/rhizome
             ● All changes confirmed. Stored here and on 1 other device.
@@ -176,7 +182,7 @@ fn status_of_a_pod_that_waits_says_for_whom_and_since_when() {
     status.durability.local_only = 3;
     status.snapshot = None;
     check(
-        &render::status::status(&status, &LOOK),
+        &judged_status(&status, &LOOK),
         &expect![[r#"
             Ana on laptop  0.1.0 · /home/ana/.local/share/rhizome
             ◐ Saved here but not confirmed: cloud is unreachable (started 2 h ago).
@@ -208,7 +214,7 @@ fn status_before_there_is_an_identity() {
     let status =
         StatusAnswer { version: "0.1.0".into(), dir: "/pod".into(), ..StatusAnswer::default() };
     check(
-        &render::status::status(&status, &LOOK),
+        &judged_status(&status, &LOOK),
         &expect![[r#"
         Rhizome  0.1.0 · /pod
         ◐ This pod has no identity yet.
@@ -220,10 +226,10 @@ fn status_before_there_is_an_identity() {
 fn only_a_safe_pod_shows_green() {
     let look = Look { color: true, ..LOOK };
     let green = "\u{1b}[32m";
-    assert!(render::status::status(&pod(), &look).contains(green));
+    assert!(judged_status(&pod(), &look).contains(green));
     let mut status = pod();
     status.devices[1].holds_all = false;
-    assert!(!render::status::status(&status, &look).contains(green));
+    assert!(!judged_status(&status, &look).contains(green));
 }
 
 #[test]
