@@ -302,8 +302,16 @@ fn read_line(file: &mut File, offset: u64, length: usize) -> std::io::Result<Exp
 
 /// Says why documents may be missing from what this pod gives out, and returns what it said.
 pub async fn warn_if_partial(client: &Client, observer: &dyn Observer) -> Vec<String> {
-    // A pod that cannot say how it is may still give out its documents.
-    let Ok((status, _)) = client.call::<Status>(&Empty {}).await else { return Vec::new() };
+    let status = match client.call::<Status>(&Empty {}).await {
+        Ok((status, _)) => status,
+        Err(error) if error.id == Problem::POD_NOT_UNDERSTOOD.id => {
+            let warning = format!("cannot check whether documents are missing: {}", error.message);
+            observer.warning(&warning);
+            return vec![warning];
+        }
+        // A pod that cannot say how it is may still give out its documents.
+        Err(_) => return Vec::new(),
+    };
     let doubts = [
         (status.storage.damaged, "this pod is damaged", "rhizome log verify"),
         (status.storage.restoring, "a restore is still in progress", "rhizome status"),
