@@ -179,8 +179,14 @@ mod tests {
 
     #[test]
     fn a_frame_of_another_version_is_refused() {
+        #[derive(Serialize)]
+        struct AnyFrame {
+            k: CallKind,
+            v: u8,
+            body: Request,
+        }
         let read = |version: u8| {
-            let frame = serde_json::json!({ "k": "social-call", "v": version, "body": "locate" });
+            let frame = AnyFrame { k: CallKind, v: version, body: Request::Locate };
             from_frame::<Request>(&encode(&frame).unwrap()).err().map(|error| error.id)
         };
         let refused = Some(Problem::PEER_VERSION.id.to_owned());
