@@ -13,7 +13,7 @@ macro_rules! test_each_release {
         test_each_release!(@ $test release_d6b3d5f5);
     )+};
     (@ $test:ident $($first:ident)?) => {
-        test_each_release!(@ $test: $($first)? release_30379e53 release_250cd8e3);
+        test_each_release!(@ $test: $($first)? release_30379e53 release_250cd8e3 release_aaf5e505);
     };
     (@ $test:ident: $($release:ident)+) => {
         mod $test {$(

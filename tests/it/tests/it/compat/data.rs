@@ -10,7 +10,7 @@ test_each_release!(
     each_device_opens_alone_and_rebuilds_its_index,
     a_backup_restores,
     a_host_restores_its_tenant,
-    devices_replicate_unsent_and_new_changes,
+    an_unsent_change_reaches_the_host_and_another_device,
     pruned_history_opens_and_reaches_a_new_device,
     three_voters_resume_and_commit_without_one,
     an_import_is_listed_and_can_be_undone,
@@ -59,12 +59,16 @@ async fn a_host_restores_its_tenant(release: &str) {
     assert_contents(&new, &recording.expected["laptop"]).await;
 }
 
-async fn devices_replicate_unsent_and_new_changes(release: &str) {
+async fn an_unsent_change_reaches_the_host_and_another_device(release: &str) {
     let mut recording = Recording::open(release, "household").await;
-    let _host = recording.start("host").await;
-    let (laptop, phone) = (recording.start("laptop").await, recording.start("phone").await);
-    laptop.hears("values/unsent").await;
+    let (_host, phone) = (recording.start("host").await, recording.start("phone").await);
+    phone.is_copied_to("cloud").await;
+    // With the phone stopped, the laptop can get the change only from the host.
+    recording.stop(phone).await;
+    let laptop = recording.start("laptop").await;
+    assert_eq!(laptop.hears("values/unsent").await, json!({ "only": "on the phone" }));
     recording.assert_export(&laptop, "phone");
+    let phone = recording.start("phone").await;
     run(&laptop, &["snapshot", "verify"]);
     let edit = json!({ "path": "shared/1", "field": "body", "text": "written later" });
     laptop.ask::<TextEdit>(&from_value(edit).unwrap()).await;

@@ -20,12 +20,17 @@ const WEBSOCKET: &[(&str, &str)] = &[
     ("sec-websocket-key", "AAAAAAAAAAAAAAAAAAAAAA=="),
 ];
 
-test_each_release!(the_app_port_serves_every_route, app_grants_keep_their_permissions,);
+test_each_release!(installed_apps_and_grants_keep_working);
 
-async fn the_app_port_serves_every_route(release: &str) {
+async fn installed_apps_and_grants_keep_working(release: &str) {
     let mut recording = Recording::open(release, "apps").await;
     let laptop = recording.start("laptop").await;
-    let address = app_address(&laptop).await;
+    assert_grants(&recording, &laptop).await;
+    assert_app_routes(&laptop).await;
+}
+
+async fn assert_app_routes(laptop: &Node) {
+    let address = app_address(laptop).await;
     let own_origin = format!("http://{address}");
     let own = [("origin", own_origin.as_str())];
     for (route, headers, status) in [
@@ -96,12 +101,10 @@ async fn the_console_serves_every_route() {
     }
 }
 
-async fn app_grants_keep_their_permissions(release: &str) {
-    let mut recording = Recording::open(release, "apps").await;
-    let laptop = recording.start("laptop").await;
-    recording.assert_export(&laptop, "laptop");
-    assert_contains(&run_json(&laptop, &["app", "list"])["apps"], &recording.expected["apps"]);
-    let address = app_address(&laptop).await;
+async fn assert_grants(recording: &Recording, laptop: &Node) {
+    recording.assert_export(laptop, "laptop");
+    assert_contains(&run_json(laptop, &["app", "list"])["apps"], &recording.expected["apps"]);
+    let address = app_address(laptop).await;
     for (grant, origin, method, path, status) in [
         ("reader", None, "get", "todos/1", 200),
         ("reader", None, "get", "private/1", 403),
