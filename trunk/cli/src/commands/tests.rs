@@ -164,6 +164,54 @@ async fn what_is_saved_but_not_confirmed_in_time_ends_with_7() {
     .await;
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn an_export_fails_if_bindings_folders_or_spaces_cannot_be_parsed() {
+    const SAVED: Served =
+        ("folder.wait", LINES, &["{\"event\":\"done\",\"data\":{\"folders\":[]}}\n"]);
+    const DOCUMENTS: Served = (
+        "data.export",
+        LINES,
+        &["{\"event\":\"done\",\"data\":{\"documents\":0,\"hash\":\"00\"}}\n"],
+    );
+    const IMPORTS: Served = (
+        "import.list",
+        JSON,
+        &[r#"{"schema":"rhizome.import.list/1","ok":true,"data":{"batches":[]}}"#],
+    );
+    const BINDINGS: Served = (
+        "space.bindings",
+        JSON,
+        &[r#"{"schema":"rhizome.space.bindings/1","ok":true,"data":{"bindings":[]}}"#],
+    );
+    const FOLDERS: Served = (
+        "files.folders",
+        JSON,
+        &[r#"{"schema":"rhizome.files.folders/1","ok":true,"data":{"folders":[]}}"#],
+    );
+    const SPACES: Served = (
+        "space.list",
+        JSON,
+        &[r#"{"schema":"rhizome.space.list/1","ok":true,"data":{"spaces":[]}}"#],
+    );
+    let export = async |garbled: &'static str| {
+        // The server uses the first response that it has for a method.
+        let mut responses: Vec<Served> = vec![(garbled, JSON, &["{"])];
+        responses.extend([PING, IN_USE, STATUS, SAVED, DOCUMENTS]);
+        responses.extend([IMPORTS, BINDINGS, FOLDERS, SPACES]);
+        let dir = serve(responses.leak()).await;
+        let mut context = Context::for_tests();
+        context.dir = dir.path().to_owned();
+        let to = dir.path().join("out");
+        let cli = arguments::read(&["rhizome".into(), "export".into(), to.clone().into()]).unwrap();
+        let error = super::perform(cli.command, &context).await.err();
+        (error.map(|error| error.id), to.exists())
+    };
+    assert_eq!(export("no.method").await, (None, true));
+    for method in ["space.bindings", "files.folders", "space.list"] {
+        assert_eq!(export(method).await, (Some("RZ-0005".to_owned()), false), "{method}");
+    }
+}
+
 #[tokio::test]
 async fn an_export_is_one_line_per_document_and_its_hash_a_message() {
     const EXPORT: Served = (
