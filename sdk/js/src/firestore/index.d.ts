@@ -29,9 +29,9 @@ export interface FirestoreSettings {
   memberName?: string;
   /**
    * The form of `getDownloadURL` results. By default they are short in a page with the service
-   * worker, and in Node for files over 750 KiB. `'plain-data'` is `'data'` without the final `#`.
+   * worker, and in Node for files over 750 KiB.
    */
-  downloadUrls?: 'short' | 'data' | 'plain-data';
+  downloadUrls?: 'short' | 'data';
   cacheSizeBytes?: number;
   host?: string;
   ssl?: boolean;

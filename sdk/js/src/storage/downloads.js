@@ -9,7 +9,7 @@ import { readFile } from './lookup.js';
 import { respond } from './response.js';
 import { URL_PREFIX, dataUrl, parseShortUrl, shortUrl } from './url.js';
 
-const FORMS = ['short', 'data', 'plain-data'];
+const FORMS = ['short', 'data'];
 
 /** The `data:` URL of a larger file does not fit a document. */
 const INLINE_BYTES_MAX = 750 << 10;
@@ -62,9 +62,8 @@ export async function downloadUrl(ref) {
   const url = shortUrl(await files.address(), generation);
   // URL parsers remove the names `.` and `..`.
   if (form === 'short' && parseShortUrl(url)) return url;
-  const plain = await dataUrl(await files.read(), `${ref}`);
   // The final `#` turns any appended text into a fragment.
-  return form === 'plain-data' ? plain : `${plain}#`;
+  return `${await dataUrl(await files.read(), String(ref))}#`;
 }
 
 /** @param {number} size */

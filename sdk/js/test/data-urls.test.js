@@ -1,4 +1,4 @@
-// `downloadUrls: 'plain-data'` gives the URLs of release 30379e53.
+// Download URLs that contain the file.
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -19,14 +19,17 @@ async function upload(t, downloadUrls, text) {
   return url;
 }
 
-test('a plain data URL ends with the contents, at any size', async (t) => {
+test('a data URL has the contents and a final #, at any size', async (t) => {
   for (const text of ['', 'hello', 'x'.repeat(800 << 10)]) {
-    assert.ok((await upload(t, 'plain-data', text)) === PREFIX + btoa(text));
+    assert.ok((await upload(t, 'data', text)) === `${PREFIX}${btoa(text)}#`);
   }
 });
 
-test('other data URLs keep the final #', async (t) => {
-  for (const form of [undefined, 'data']) {
-    assert.equal(await upload(t, form, 'hello'), `${PREFIX}aGVsbG8=#`);
-  }
+test('a small file gets a data URL by default', async (t) => {
+  assert.equal(await upload(t, undefined, 'hello'), `${PREFIX}aGVsbG8=#`);
+});
+
+test('an unknown form is refused, and the error lists the valid ones', async (t) => {
+  const message = /downloadUrls setting must be one of short, data/;
+  await assert.rejects(upload(t, 'plain-data', 'hello'), { code: 'storage/invalid-argument', message });
 });
