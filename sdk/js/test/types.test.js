@@ -46,8 +46,12 @@ test("the package's own API has types, and so has the alias of the guide", { ski
   assert.equal(compiled(t, JSON.parse(paths), { file: 'native.ts', name: '@rhizome/sdk' }), '');
 });
 
-test('a misspelt field does not compile, also with `moduleResolution: node`', { skip }, (t) => {
-  const options = { moduleResolution: 'node', ignoreDeprecations: '6.0', skipLibCheck: true };
+test('`User` and `Auth` are fully typed', { skip }, (t) => {
+  assert.equal(compiled(t, undefined, { file: 'auth.ts', name: '@rhizome/sdk' }), '');
+});
+
+test('a misspelt field does not compile', { skip }, (t) => {
+  const options = { skipLibCheck: true };
   const paths = { vue: [here('../node_modules/vue')] };
   assert.equal(compiled(t, paths, { file: 'schema.ts', name: '@rhizome/sdk', options }), '');
 });

@@ -12,34 +12,10 @@ export interface UserInfo {
   readonly providerId: string;
 }
 
-/**
- * Members that the SDK always sets and that an app's own objects, such as test doubles, may omit.
- * Only `any` both accepts `undefined` and can be used without a check, as Firebase code does.
- */
-// eslint-disable-next-line @typescript-eslint/no-explicit-any
-type Omittable<T> = { [K in keyof T]?: any };
-
-/**
- * The same members with their exact types. They stay optional, so that a variable of this type
- * accepts an `Omittable<T>`. TypeScript adds no `undefined` to a mapped type that mentions `void`.
- * A primitive cannot be intersected with `void`, and stays `any`.
- */
-type Provided<T> = {
-  [K in keyof Omittable<T>]: T[K] extends object ? T[K] | (T[K] & void) : Omittable<T>[K];
-};
-
-/** A user that the SDK returns. It is interchangeable with `User`, and has more exact types. */
-export interface FullUser extends Omit<User, keyof UserDetails>, Provided<UserDetails> {}
-
-export interface User extends UserInfo, Omittable<UserDetails> {
+export interface User extends UserInfo {
   readonly emailVerified: boolean;
   readonly isAnonymous: boolean;
   readonly providerData: UserInfo[];
-  /** Rejects with `auth/operation-not-allowed`. */
-  getIdToken(forceRefresh?: boolean): Promise<string>;
-}
-
-interface UserDetails {
   readonly metadata: UserMetadata;
   /** Always empty. */
   readonly refreshToken: string;
@@ -47,6 +23,7 @@ interface UserDetails {
   reload(): Promise<void>;
   toJSON(): object;
   // These reject with `auth/operation-not-allowed`.
+  getIdToken(forceRefresh?: boolean): Promise<string>;
   getIdTokenResult(forceRefresh?: boolean): Promise<IdTokenResult>;
   delete(): Promise<void>;
 }
@@ -94,10 +71,6 @@ export interface UserCredential<Operation = 'signIn'> {
   operationType: Operation;
 }
 
-export interface FullUserCredential<Operation = 'signIn'> extends UserCredential<Operation> {
-  user: FullUser;
-}
-
 export interface Persistence {
   readonly type: 'LOCAL' | 'SESSION' | 'NONE';
 }
@@ -109,47 +82,41 @@ export interface AuthProvider {
 export type Unsubscribe = () => void;
 export type NextOrObserver<T> = ((value: T | null) => void) | { next(value: T | null): void };
 
-interface AuthDetails {
+export interface Auth {
+  readonly app: FirebaseApp;
+  readonly name: string;
+  readonly currentUser: User | null;
   languageCode: string | null;
   tenantId: string | null;
   readonly settings: { appVerificationDisabledForTesting: boolean };
-  useDeviceLanguage(): void;
-  onIdTokenChanged: Auth<FullUser>['onAuthStateChanged'];
-}
-
-/** The result of `getAuth`. */
-export interface FullAuth extends Omit<Auth<FullUser>, keyof AuthDetails>, Provided<AuthDetails> {}
-
-export interface Auth<U = User> extends Omittable<AuthDetails> {
-  readonly app: FirebaseApp;
-  readonly name: string;
-  readonly currentUser: U | null;
   authStateReady(): Promise<void>;
-  onAuthStateChanged(observer: NextOrObserver<U>, error?: (error: Error) => void): Unsubscribe;
+  onAuthStateChanged(observer: NextOrObserver<User>, error?: (error: Error) => void): Unsubscribe;
+  onIdTokenChanged: Auth['onAuthStateChanged'];
+  useDeviceLanguage(): void;
   setPersistence(persistence: Persistence): Promise<void>;
   signOut(): Promise<void>;
 }
 
-export function getAuth(app?: FirebaseApp): FullAuth;
-export function initializeAuth(app: FirebaseApp, dependencies?: Dependencies): FullAuth;
+export function getAuth(app?: FirebaseApp): Auth;
+export function initializeAuth(app: FirebaseApp, dependencies?: Dependencies): Auth;
 export function onAuthStateChanged(
   auth: Auth,
-  observer: NextOrObserver<FullUser>,
+  observer: NextOrObserver<User>,
   error?: (error: Error) => void,
 ): Unsubscribe;
 export const onIdTokenChanged: typeof onAuthStateChanged;
-export function signInAnonymously(auth: Auth): Promise<FullUserCredential>;
+export function signInAnonymously(auth: Auth): Promise<UserCredential>;
 export function signInWithPopup(
   auth: Auth,
   provider: AuthProvider,
   resolver?: object,
-): Promise<FullUserCredential>;
+): Promise<UserCredential>;
 export const signInWithRedirect: typeof signInWithPopup;
 export function linkWithPopup(
   user: User,
   provider: AuthProvider,
   resolver?: object,
-): Promise<FullUserCredential<'link'>>;
+): Promise<UserCredential<'link'>>;
 export const linkWithRedirect: typeof linkWithPopup;
 export function getRedirectResult(auth: Auth, resolver?: object): Promise<UserCredential | null>;
 export function getAdditionalUserInfo(result: UserCredential<string>): AdditionalUserInfo | null;
@@ -272,7 +239,7 @@ export class OAuthCredential extends AuthCredential {
 export class PhoneAuthCredential extends AuthCredential {}
 
 /** Never calls the callback. The first call logs a warning. */
-export function beforeAuthStateChanged(auth: Auth, callback: (user: FullUser | null) => unknown, onAbort?: () => void): Unsubscribe;
+export function beforeAuthStateChanged(auth: Auth, callback: (user: User | null) => unknown, onAbort?: () => void): Unsubscribe;
 
 export const ActionCodeOperation: Readonly<Record<string, string>>;
 export const AuthErrorCodes: Readonly<Record<string, string>>;

@@ -1,44 +1,30 @@
-// Sign-in code as apps wrote it for each release and for Firebase.
+// Sign-in code as apps write it for Firebase.
 
 import { getAuth, onAuthStateChanged, signInAnonymously } from '@rhizome/sdk/auth';
-import type { Auth, FullAuth, FullUser, User, UserCredential } from '@rhizome/sdk/auth';
+import type { Auth, User, UserCredential, UserMetadata } from '@rhizome/sdk/auth';
 
-// Variables that infer their type from the SDK accept the plain types.
 export let user = getAuth().currentUser;
 onAuthStateChanged(getAuth(), (next: User | null) => { user = next; });
 
-export let auth = getAuth();
-export const inject = (other: Auth) => (auth = other);
+export const auth: Auth = getAuth();
+export const credential: UserCredential = await signInAnonymously(auth);
 
-export let credential = await signInAnonymously(auth);
-export const remember = (other: UserCredential) => (credential = other);
-
-// Firebase declares these members as required.
-export const created = (user: User) => user.metadata.creationTime;
+// Every member is required, as in Firebase.
+export const complete: [Required<Auth>, Required<User>] = [auth, credential.user];
+export const details: { metadata: UserMetadata } = credential.user;
 export const refresh = (user: User): Promise<void> => user.reload();
-export const localize = (auth: Auth) => auth.useDeviceLanguage();
+auth.onIdTokenChanged((next) => next?.getIdTokenResult().then(({ claims }) => claims.admin));
+auth.useDeviceLanguage();
+auth.languageCode = 'de';
+auth.settings.appVerificationDisabledForTesting = true;
 
-// Test doubles omit them.
-export const fake = (overrides: Partial<User>): User => ({
-  uid: 'ana',
-  displayName: null,
-  photoURL: null,
-  email: null,
-  phoneNumber: null,
-  providerId: 'test',
-  emailVerified: false,
-  isAnonymous: false,
-  providerData: [],
-  getIdToken: async () => '',
-  ...overrides,
-});
+// A test double names the members that it has.
+export const fake: Pick<User, 'uid' | 'getIdToken'> = { uid: 'ana', getIdToken: async () => '' };
 
-// On values from the SDK, they have exact types.
-export const full: [FullAuth, FullUser | null] = [getAuth(), getAuth().currentUser];
-getAuth().onIdTokenChanged((next) => next?.getIdTokenResult().then(({ claims }) => claims.admin));
-getAuth().languageCode = 'de';
-getAuth().settings.appVerificationDisabledForTesting = true;
-export const { creationTime } = credential.user.metadata;
-export const copy = { ...credential.user.metadata }.lastSignInTime;
+// No member is `any`.
 // @ts-expect-error The field is misspelt.
-export const misspelt = credential.user.metadata.creationTim;
+export const misspelt = (user: User) => user.metadata.creationTim;
+// @ts-expect-error The token is a string.
+export const token: number = credential.user.refreshToken;
+// @ts-expect-error The language is a string.
+auth.languageCode = 1;
