@@ -5,5 +5,5 @@ import { rhizome } from '@rhizome/sdk/vite';
 export default {
   plugins: [rhizome()],
   resolve: { dedupe: ['@rhizome/sdk'] },
-  build: { rollupOptions: { input: ['index.html', 'todo.html'] } },
+  build: { rolldownOptions: { input: ['index.html', 'todo.html'] } },
 };

@@ -1,6 +1,5 @@
 // Keeps one connection to another device: a WebSocket that is opened again whenever it ends.
 
-import { RhizomeError } from './error.js';
 import { devServer } from './neighbours.js';
 
 /** States of a `WebSocket`. */
@@ -72,12 +71,6 @@ export function drop(socket) {
 function dial(address, path) {
   const server = devServer();
   if (server?.reaches?.(address)) return server.dial(address);
-  if (typeof WebSocket !== 'function') {
-    const message = 'cannot connect to the pod: this version of Node has no WebSocket';
-    const hint = 'use Node 26 or later';
-    throw new RhizomeError({ code: 'unimplemented', id: 'RZ-0005', message, hint });
-  }
-  // Older browsers take no address of a page.
   const socket = new WebSocket(new URL(path, address.replace(/^http/, 'ws')));
   socket.binaryType = 'arraybuffer';
   return socket;
@@ -178,8 +171,7 @@ export class Connection {
         this.#again();
       };
       socket = openSocket(address, ended, this.#path);
-    } catch (error) {
-      if (error instanceof RhizomeError) throw error;
+    } catch {
       // Other devices say where they are: what is no address, or forbidden to this page, is not dialled.
       this.#addresses.shift();
       this.#open();

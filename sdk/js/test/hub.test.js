@@ -70,10 +70,4 @@ test('the cloud peer serves a space without its creator, also after a restart', 
   await joined.connect(APP).presence('notes/plan').set(4);
   await eventually(() => cursors, [4]);
   for (const open of [phone, friend, hub]) await open.close();
-
-  delete globalThis[Symbol.for('@rhizome/sdk/dev')];
-  await t.test('joining without WebSockets names the required version of Node', async () => {
-    delete globalThis.WebSocket;
-    await assert.rejects((await Rhizome.open()).spaces.join(link), { message: /no WebSocket/, hint: /Node 26/ });
-  });
 });

@@ -13,9 +13,7 @@ const PROGRAM = `const { Rhizome } = require('@rhizome/sdk');
     await rhizome.close();
   });`;
 
-const skip = !process.features.require_module && 'this Node cannot require ES modules';
-
-test('require gives the same package as import', { skip }, () => {
+test('require gives the same package as import', () => {
   const options = { cwd: new URL('..', import.meta.url), encoding: 'utf8' };
   assert.equal(execFileSync(process.execPath, ['--input-type=commonjs', '--eval', PROGRAM], options), '1 true\n');
 });

@@ -2,12 +2,11 @@
 
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import * as vite from 'vite';
-import * as vite5 from 'vite5';
 import { rhizome } from '../src/dev/vite.js';
 import { emptyFolder } from './browser/build.js';
 
@@ -20,19 +19,6 @@ function project(t, options) {
   const customLogger = { ...vite.createLogger('silent'), warn };
   return { root, warnings, settings: { root, customLogger, logLevel: 'warn', configFile: false, plugins: [rhizome(options)] } };
 }
-
-test('under Vite 5 it warns and serves the app, and a build has the service worker', async (t) => {
-  const { root, warnings, settings } = project(t);
-  const server = await vite5.createServer({ ...settings, server: { host: '127.0.0.1', port: 0 } });
-  t.after(() => server.close());
-  await server.listen();
-  const page = await (await fetch(`http://127.0.0.1:${server.httpServer.address().port}/`)).text();
-  assert.ok(page.includes('An app') && !page.includes('rhizome'));
-  await vite5.build(settings);
-  assert.ok(existsSync(join(root, 'dist/offline.js')));
-  assert.equal(warnings.length, 1);
-  assert.match(warnings[0], /simulated devices need Vite 6/);
-});
 
 test('in middleware mode it warns once a browser loads a page', async (t) => {
   const { warnings, settings } = project(t);

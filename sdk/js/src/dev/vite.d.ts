@@ -1,7 +1,7 @@
 /**
  * Serves an app to several devices of one person, on `http://NAME.localhost`, with a network between them that can be cut.
  * A cloud peer and a second person, `friend`, are there for trying spaces. The device `guest` is signed out, for
- * trying accounts with the printed sign-up link. Under Vite 5, and in middleware mode, it warns and adds no devices.
+ * trying accounts with the printed sign-up link. In middleware mode it warns and adds no devices.
  * What is built has nothing of that: it keeps all its files on the device, opens without a network, and can be installed.
  */
 export function rhizome(options?: {

@@ -15,7 +15,6 @@ const PAGE = 'virtual:rhizome-dev';
 /** Occurs in the SDK's modules that look for the dev server, also after Vite has pre-bundled them. */
 const MARKER = '@rhizome/sdk/dev';
 
-const OLD_VITE = 'rhizome(): simulated devices need Vite 6 or later, so the app is served without them (npm install -D vite@8)';
 const NO_SERVER = "rhizome(): simulated devices need Vite's own HTTP server, so in middleware mode the app is served without them";
 
 /** The service worker for download URLs. Only pages that import `storage` register it. */
@@ -129,7 +128,6 @@ function development(devices) {
     async configureServer(server) {
       if (!settings) return;
       if (!server.httpServer) return warnAtFirstPage(server);
-      if (!server.environments) return void server.config.logger.warn(OLD_VITE);
       dev = new DevServer(server, named(settings), join(server.config.cacheDir, POD));
       servers.set(server.environments.client, dev);
       server.middlewares.use(base + FILE_WORKER, (_, response) => {

@@ -50,11 +50,11 @@ export function offline({ except } = {}) {
       return { code: `${code}\n{\n${script}}\n`, map: null };
     },
     writeBundle(output, bundle) {
-      const [{ dir }, settings] = [output, this.environment?.config ?? config];
+      const [{ dir }, settings] = [output, this.environment.config];
       if (settings.build.ssr || settings.consumer === 'server') return;
       const isRendered = hasKitStart(bundle, output, config);
       if (!isPage && !isRendered) {
-        const isApp = !settings.build.lib && (this.environment?.name ?? 'client') === 'client';
+        const isApp = !settings.build.lib && this.environment.name === 'client';
         if (isApp) this.warn(NO_PAGE);
         return;
       }
@@ -84,7 +84,7 @@ export function online() {
     configResolved: (resolved) => void (config = resolved),
     writeBundle(output, bundle) {
       const isPage = Object.keys(bundle).some((name) => name.endsWith('.html')) || hasKitStart(bundle, output, config);
-      const isOwn = isOfApp(WORKER, bundle, this.environment?.config ?? config);
+      const isOwn = isOfApp(WORKER, bundle, this.environment.config);
       if (isPage && !isOwn) writeFileSync(join(output.dir, WORKER), file('leaving.js'));
     },
   };
