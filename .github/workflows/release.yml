@@ -71,7 +71,7 @@ jobs:
           cargo build --locked --release -p rhizome-cli -p rhizome-desktop --target "$TRIPLE"
           "target/$TRIPLE/release/$BINARY" --version
           mkdir dist
-          tar -czf "dist/rhizome-$TRIPLE.tar.gz" README.md LICENSE-* -C "target/$TRIPLE/release" "$BINARY" "${BINARY/rhizome/rhizome-desktop}"
+          tar -czf "dist/rhizome-$TRIPLE.tar.gz" README.md CHANGELOG.md LICENSE-* -C "target/$TRIPLE/release" "$BINARY" "${BINARY/rhizome/rhizome-desktop}"
       - name: Sync a folder, and read it back from a backup
         run: trunk/cli/package/smoke.sh "target/$TRIPLE/release/$BINARY"
       - name: Bundle the app

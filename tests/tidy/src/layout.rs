@@ -6,6 +6,7 @@ use crate::tree::{Crate, Source, crates, names, rust, top};
 
 /// What the top folder may hold besides hidden entries.
 const TOP: &[&str] = &[
+    "CHANGELOG.md",
     "Cargo.lock",
     "Cargo.toml",
     "LICENSE-APACHE",

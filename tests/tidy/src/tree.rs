@@ -123,9 +123,8 @@ pub fn pages() -> Vec<Source> {
     let mut pages = Vec::new();
     read(&top().join("docs"), "md", &mut pages);
     read(&top().join("tests"), "md", &mut pages);
-    let readme = top().join("README.md");
-    if let Ok(text) = std::fs::read_to_string(readme) {
-        pages.push(Source::sample("README.md", &text));
+    for name in ["CHANGELOG.md", "README.md"] {
+        pages.push(Source::sample(name, &std::fs::read_to_string(top().join(name)).unwrap()));
     }
     pages
 }

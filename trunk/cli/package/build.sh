@@ -78,7 +78,7 @@ stage() {
     sed -i 's/^Exec=.*/Exec=rhizome open/' "$share/applications/rhizome.desktop"
   fi
   install -Dm644 trunk/console/app/logo.svg "$share/icons/hicolor/scalable/apps/rhizome.svg"
-  install -Dm644 -t "$share/doc/rhizome" README.md LICENSE-APACHE LICENSE-MIT
+  install -Dm644 -t "$share/doc/rhizome" README.md CHANGELOG.md LICENSE-APACHE LICENSE-MIT
   cp -r docs "$share/doc/rhizome"
   chmod -R u=rwX,go=rX "$1"
 }

@@ -65,6 +65,7 @@ test('the .deb runs the console and the demo', { skip }, async () => {
     'bash-completion/completions/rhizome',
     'zsh/vendor-completions/_rhizome',
     'applications/rhizome.desktop',
+    'doc/rhizome/CHANGELOG.md',
     'doc/rhizome/copyright',
   ]) {
     assert.ok(existsSync(join(root, 'usr/share', path)), path);
