@@ -14,3 +14,4 @@ macro_rules! page {
 page!(Readme, "../../../README.md");
 page!(Architecture, "../../../docs/architecture.md");
 page!(Development, "../../../docs/development.md");
+page!(QueryGuide, "../../../docs/guide/query.md");
