@@ -2,7 +2,7 @@
 
 /** @import { Attachment, StreamOptions, TransferOptions, UploadOptions } from './index.js' */
 import { RhizomeError } from './error.js';
-import { TAGS, base64, decode, encode } from './values.js';
+import { TAGS, decode, encode } from './values.js';
 
 /** @typedef {Pick<import('./open-pod.js').OpenPod, 'ask' | 'status'>} OpenPod */
 
@@ -49,7 +49,7 @@ export async function uploadAttachment(pod, data, { name, type, signal, onProgre
       const total = offset + rest.size;
       checkUploadSize(total);
       const chunk = new Uint8Array(await rest.slice(0, CHUNK_BYTES).arrayBuffer());
-      const request = { id, offset, bytes: base64(chunk), last: rest.size <= CHUNK_BYTES, name, type };
+      const request = { id, offset, bytes: chunk.toBase64(), last: rest.size <= CHUNK_BYTES, name, type };
       rest = rest.slice(CHUNK_BYTES);
       const reference = await pod.ask('attachment.write', JSON.stringify(request));
       await onProgress?.(offset + chunk.length, total);
@@ -115,7 +115,7 @@ async function* chunksOf(caller, pod, attachment, { start = 0, end = Infinity, s
   // An empty attachment has one chunk, which checks its reference.
   for (let at = start; at < total || at === 0; ) {
     const number = Math.floor(at / CHUNK_BYTES);
-    const bytes = fromBase64(await readChunk(pod, reference, number, signal));
+    const bytes = Uint8Array.fromBase64(await readChunk(pod, reference, number, signal));
     const [from, to] = [at, Math.min((number + 1) * CHUNK_BYTES, total)];
     await onProgress?.(to - start, total - start);
     if (to === from) return;
@@ -156,14 +156,6 @@ export function toBlob(caller, data) {
   if (kind === 'Blob' || kind === 'File') return /** @type {Blob} */ (data);
   if (kind === 'ArrayBuffer' || ArrayBuffer.isView(data)) return new Blob([/** @type {BlobPart} */ (data)]);
   throw RhizomeError.invalid(`${caller}(): data must be a Blob, an ArrayBuffer or a typed array`);
-}
-
-/** @param {string} text */
-export function fromBase64(text) {
-  const { fromBase64: native } = /** @type {{ fromBase64?(text: string): Uint8Array<ArrayBuffer> }} */ (Uint8Array);
-  if (native) return native(text);
-  const binary = atob(text);
-  return new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at));
 }
 
 /** @param {string} reason */

@@ -8,7 +8,6 @@ import { RhizomeError, told } from './error.js';
 import { become } from './linking.js';
 import { Owner } from './ownership.js';
 import { Pod } from './pod.js';
-import { toHex } from './spaces/replica/hex.js';
 import { loadReplica } from './wasm.js';
 
 /**
@@ -211,7 +210,7 @@ async function bringAlong(disk, pod) {
     if (data.leftOut() > 0) console.error(`Rhizome: ${data.leftOut()} attachments were not carried over, because only the earlier account's host has them.`);
     const split = data.splitDocuments();
     if (split) console.warn(SPLIT + split);
-    await pod.write('keyring.rewrap', { keyFile: toHex(keys) });
+    await pod.write('keyring.rewrap', { keyFile: keys.toHex() });
     pod.setOnline(true);
   } finally {
     data.free();

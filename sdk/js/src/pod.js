@@ -6,7 +6,6 @@ import { closed, errorJson, refusal, told } from './error.js';
 import { Fairness } from './fair.js';
 import { GroupCommit, mayLinger } from './group-commit.js';
 import { soon } from './isolated.js';
-import { fromHex } from './spaces/replica/hex.js';
 import { parse } from './values.js';
 import { loadReplica } from './wasm.js';
 
@@ -80,7 +79,7 @@ export class Pod {
         signal.addEventListener('abort', () => clearTimeout(timer));
       }),
     kept: () => this.#disk.flush(),
-    replaceKeys: async ({ keys }) => this.#disk.replaceKeys(fromHex(keys)),
+    replaceKeys: async ({ keys }) => this.#disk.replaceKeys(Uint8Array.fromHex(keys)),
   };
 
   /** Whoever needs the same course of things at any speed takes it away. @type {Fairness | undefined} */

@@ -90,8 +90,7 @@ const VERBATIM = /^[ !#-[\]-~]{0,32}$/;
 
 function text(value, at) {
   if (VERBATIM.test(value)) return `"${value}"`;
-  // Older browsers do not know; there the pod refuses it, in other words.
-  if (value.isWellFormed?.() ?? true) return JSON.stringify(value);
+  if (value.isWellFormed()) return JSON.stringify(value);
   throw RhizomeError.invalid(`${named(at)} contains an unpaired surrogate; repair the string with toWellFormed()`);
 }
 
@@ -121,7 +120,7 @@ function special(value, at) {
     if (Number.isNaN(value.getTime())) throw RhizomeError.invalid(`${named(at)} is an invalid Date`);
     return tagged('$timestamp', JSON.stringify(value.toISOString()));
   }
-  if (kind === '[object Uint8Array]') return tagged('$bytes', JSON.stringify(base64(value)));
+  if (kind === '[object Uint8Array]') return tagged('$bytes', JSON.stringify(value.toBase64()));
   return undefined;
 }
 
@@ -195,7 +194,7 @@ export function decodeFields(json, tags) {
 /** How values are read that are the same for everybody. */
 export const TAGS = {
   $timestamp: (text) => Timestamp.parse(text),
-  $bytes: (text) => Uint8Array.from(atob(text), (one) => one.charCodeAt(0)),
+  $bytes: (text) => Uint8Array.fromBase64(text),
   $geo: (place) => new GeoPoint(...place.map(toDouble)),
   $vector: (values) => new Vector(values.map(toDouble)),
   $double: (text) => Number(text),
@@ -204,16 +203,3 @@ export const TAGS = {
 
 /** A number of a place or a vector. */
 export const toDouble = (json) => (typeof json === 'number' ? json : Number(json.$double ?? json));
-
-/** Bytes at once that `String.fromCharCode` takes as arguments. */
-const STRETCH = 0x8000;
-
-/** Bytes as text. */
-export function base64(bytes) {
-  if (bytes.toBase64) return bytes.toBase64();
-  let text = '';
-  for (let at = 0; at < bytes.length; at += STRETCH) {
-    text += String.fromCharCode(...bytes.subarray(at, at + STRETCH));
-  }
-  return btoa(text);
-}

@@ -2,7 +2,6 @@
 // The worker's part is videos-worker.js.
 
 /** @import { Backend, Methods } from '../app/types.js' */
-import { fromBase64 } from '../../../sdk/js/src/attachments.js';
 
 /** Older addresses stop working. A page plays one video at a time. */
 const OPEN_MAX = 16;
@@ -26,7 +25,7 @@ export function videoServer(backend) {
     const { request, size, type } = video;
     try {
       const range = { offset: data.offset, length: data.length };
-      const bytes = fromBase64((await backend().call('files.read', { ...request, ...range })).data);
+      const bytes = Uint8Array.fromBase64((await backend().call('files.read', { ...request, ...range })).data);
       port.postMessage({ bytes, size, type }, [bytes.buffer]);
     } catch (error) {
       console.warn('Rhizome: cannot read a video', error);

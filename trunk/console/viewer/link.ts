@@ -34,9 +34,6 @@ type Bytes = Uint8Array<ArrayBuffer>;
 
 const encode = (text: string) => new TextEncoder().encode(text);
 const parse = (bytes: Bytes): unknown => JSON.parse(new TextDecoder().decode(bytes));
-const fromBase64 = (text: string) => Uint8Array.from(atob(text), (it) => it.charCodeAt(0));
-const fromHex = (text: string) => Uint8Array.from(text.match(/../g) ?? [], (it) => parseInt(it, 16));
-const toHex = (bytes: Bytes) => Array.from(bytes, (it) => it.toString(16).padStart(2, '0')).join('');
 
 export class Link {
   #base: string;
@@ -51,7 +48,7 @@ export class Link {
     const key = /^#([\w-]{43})/.exec(hash)?.[1];
     if (!id || !key) throw new Error(INCOMPLETE);
     [this.#base, this.#id] = [origin + pathname, id];
-    this.#key = fromBase64(key.replaceAll('-', '+').replaceAll('_', '/'));
+    this.#key = Uint8Array.fromBase64(key, { alphabet: 'base64url' });
   }
 
   static async open(address: string) {
@@ -111,16 +108,16 @@ export class Link {
     if (v !== 1) throw new Error('This link needs a newer viewer than this server has.');
     const isValid = Number.isInteger(iterations) && iterations >= 0 && iterations <= ITERATIONS_MAX;
     if (!isValid || typeof listing !== 'string') throw new Error(DAMAGED);
-    return { iterations: Number(iterations), sealed: fromBase64(listing) };
+    return { iterations: Number(iterations), sealed: Uint8Array.fromBase64(listing) };
   }
 
   async #chunk({ key, bytes }: Stored, number: number, signal?: AbortSignal) {
     const length = Math.min(bytes - number * CHUNK_BYTES, CHUNK_BYTES);
     const padded = Math.ceil(length / PADDING_BYTES) * PADDING_BYTES;
-    const digest = await derive(fromHex(key), encode(`name ${number}`));
-    const name = `${toHex(digest.slice(0, 16))}-${NONCE_BYTES + padded + TAG_BYTES}`;
+    const digest = await derive(Uint8Array.fromHex(key), encode(`name ${number}`));
+    const name = `${digest.slice(0, 16).toHex()}-${NONCE_BYTES + padded + TAG_BYTES}`;
     const block = await this.#fetch(name, signal, RETRY_PAUSES_MS);
-    const cipher = await derive(fromHex(key), encode('cipher'));
+    const cipher = await derive(Uint8Array.fromHex(key), encode('cipher'));
     const chunk = await decrypt(cipher, name, block).catch(() => undefined);
     if (chunk?.length !== padded) throw new Error(DAMAGED);
     return chunk.subarray(0, length);

@@ -3,7 +3,6 @@
 /** @import { OpenPod } from '../open-pod.js' */
 /** @typedef {{ address: string, key?: string, code?: string, identity?: string }} Host */
 import { RhizomeError } from '../error.js';
-import { toHex } from '../spaces/replica/hex.js';
 import { PacketSocket } from '../spaces/replica/sockets.js';
 import { step, unreachable } from './steps.js';
 
@@ -40,7 +39,7 @@ export async function ownHost(pod) {
  * @param {OpenPod} pod @param {Host} host @param {string} request @param {object} fields
  */
 export async function call(pod, host, request, fields = {}) {
-  const id = toHex(crypto.getRandomValues(new Uint8Array(16)));
+  const id = crypto.getRandomValues(new Uint8Array(16)).toHex();
   const all = { ...host, ...fields, request, call: id };
   const socket = new PacketSocket(host.address);
   const timer = setTimeout(() => socket.close(), RESPONSE_TIMEOUT_MS);

@@ -7,7 +7,6 @@
 import { seal, unseal } from '../disks/sealed.js';
 import { RhizomeError } from '../error.js';
 import { createSecret, getSecret } from '../platform/webauthn.js';
-import { fromHex, toHex } from '../spaces/replica/hex.js';
 import { call, ownHost } from './host.js';
 import { step } from './steps.js';
 
@@ -32,7 +31,7 @@ export async function wordsOf(pod, kit, host) {
   const { address, key: hostKey } = host ?? (await ownHost(pod));
   const { id, key } = await derive(await getSecret(PRF_INPUT));
   const stored = await call(pod, { address, key: hostKey }, 'fetchKit', { id });
-  const words = await unseal(key, fromHex(stored));
+  const words = await unseal(key, Uint8Array.fromHex(stored));
   if (words) return new TextDecoder().decode(words);
   const [message, hint] = ["the passkey cannot decrypt the host's copy", 'use the recovery words'];
   throw new RhizomeError({ code: 'data-loss', id: 'RZ-0301', message, hint });
@@ -46,7 +45,7 @@ export async function addPasskey(pod, { name, kit } = {}) {
   const host = await ownHost(pod);
   const words = await step(pod, 'kit', kit === undefined ? {} : { kit: await wordsOf(pod, kit) });
   const { id, key } = await derive(await createSecret(name, PRF_INPUT));
-  const encryptedKit = toHex(await seal(key, utf8(words.padEnd(WORDS_BYTES))));
+  const encryptedKit = (await seal(key, utf8(words.padEnd(WORDS_BYTES)))).toHex();
   await call(pod, host, 'addPasskey', { kit: words, id, encryptedKit, name });
   return { id };
 }
@@ -74,7 +73,7 @@ export async function derive(secret) {
   const hkdf = (info) => ({ name: 'HKDF', hash: 'SHA-256', salt: PRF_INPUT, info: utf8(info) });
   const cipher = { name: 'AES-GCM', length: 256 };
   return {
-    id: toHex(new Uint8Array(await subtle.deriveBits(hkdf('id'), base, 256))),
+    id: new Uint8Array(await subtle.deriveBits(hkdf('id'), base, 256)).toHex(),
     key: await subtle.deriveKey(hkdf('key'), base, cipher, false, ['encrypt', 'decrypt']),
   };
 }

@@ -4,7 +4,6 @@
 import { MemoryDisk } from '../disks/memory.js';
 import { OpenPod } from '../open-pod.js';
 import { Pod } from '../pod.js';
-import { fromHex } from '../spaces/replica/hex.js';
 import { call, parseLink } from './host.js';
 import { wordsOf } from './passkeys.js';
 import { step, untilCaughtUp } from './steps.js';
@@ -24,10 +23,10 @@ export async function signIn({ link, kit, as = 'Browser', merge }, open) {
     const found = await call(caller, host, 'recover', { ...fields, name: as });
     /** @param {(genesis: Uint8Array) => Promise<void>} [check] Rejects to refuse the account. */
     const enroll = async (check) => {
-      const [genesis, keys] = [found.genesis, found.keys].map(fromHex);
+      const [genesis, keys] = [found.genesis, found.keys].map(Uint8Array.fromHex);
       await check?.(genesis);
       await call(caller, host, 'admit', { ...fields, record: found.records.at(-1) });
-      const records = found.records.map(fromHex);
+      const records = found.records.map(Uint8Array.fromHex);
       return { genesis, keys, records, device: found.device, address: host.address };
     };
     pod = await open({ enroll, merge });

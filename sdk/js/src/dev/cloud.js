@@ -9,7 +9,6 @@ import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { openDisk } from '../disks/files.js';
 import { Pod } from '../pod.js';
-import { fromHex, toHex } from '../spaces/replica/hex.js';
 import { PresenceTable } from '../spaces/replica/presence-table.js';
 import { loadReplica } from '../wasm.js';
 import { Passkeys } from './passkeys.js';
@@ -50,7 +49,7 @@ export class Cloud {
     let pod = this.#hosted.get(id)?.pod;
     if (!pod) {
       const { keys, ...log } = await admin.write('cloud.enroll', {});
-      pod = await this.#store({ id, ...log }, fromHex(keys));
+      pod = await this.#store({ id, ...log }, Uint8Array.fromHex(keys));
     }
     admin.read('cloud.advertise', { device: pod.device, address: CLOUD_ADDRESS });
     return pod;
@@ -91,7 +90,7 @@ export class Cloud {
 
   /** @type {(socket: Socket, first: Uint8Array) => Handler} */
   #route(socket, first) {
-    const labels = this.#anyPod.read('cloud.dialledName', { packet: toHex(first) }).split('.');
+    const labels = this.#anyPod.read('cloud.dialledName', { packet: first.toHex() }).split('.');
     const id = labels.at(-2);
     const isAccount = labels[0] === 'account';
     // Before sign-up, and while a sign-in looks for its account, any replica can respond.
@@ -102,13 +101,13 @@ export class Cloud {
     return {
       hear: (bytes) => this.#inTurn(async () => {
         const known = isAccount && { identities: this.#identities, passkeys: this.#passkeys.of(id) };
-        const input = { ...conversation, ...known, packet: toHex(bytes) };
+        const input = { ...conversation, ...known, packet: bytes.toHex() };
         const result = await pod.write('cloud.receive', input);
         await this.#apply(pod, id, result).catch((error) => {
           console.error("Rhizome: the dev server's cloud peer cannot store a change.", error);
           throw error;
         });
-        for (const packet of result.packets) socket.send(fromHex(packet));
+        for (const packet of result.packets) socket.send(Uint8Array.fromHex(packet));
       }),
       closed: () => void this.#inTurn(async () => pod.read('cloud.receive', conversation)),
     };
@@ -131,7 +130,7 @@ export class Cloud {
     this.#passkeys.apply(id, passkeys);
     if (host && !this.#hosted.has(host.id)) {
       // A new account brings its own keys; a space uses its sponsor's.
-      await this.#store(host, keys ? fromHex(keys) : (await sponsor.disk.identity()).keys);
+      await this.#store(host, keys ? Uint8Array.fromHex(keys) : (await sponsor.disk.identity()).keys);
     }
     if (release && this.#hosted.get(release)?.pod.device === sponsor.device) {
       await this.#unload(release);
@@ -144,10 +143,10 @@ export class Cloud {
     // An interrupted attempt may have left files.
     rmSync(join(this.#folder, id), { recursive: true, force: true });
     const disk = await openDisk(join(this.#folder, id));
-    const replica = (await loadReplica()).Replica.open(disk, fromHex(genesis), keys);
-    replica.admitted(records.map(fromHex));
+    const replica = (await loadReplica()).Replica.open(disk, Uint8Array.fromHex(genesis), keys);
+    replica.admitted(records.map(Uint8Array.fromHex));
     replica.free();
-    await disk.keepIdentity(fromHex(genesis), keys);
+    await disk.keepIdentity(Uint8Array.fromHex(genesis), keys);
     return this.#serve(id, disk);
   }
 

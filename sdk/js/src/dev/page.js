@@ -25,7 +25,7 @@ class Socket {
   }
 
   send(bytes) {
-    hot.send('rhizome:said', { socket: this.#id, bytes: toText(bytes) });
+    hot.send('rhizome:said', { socket: this.#id, bytes: bytes.toBase64() });
   }
 
   close() {
@@ -39,7 +39,7 @@ class Socket {
   }
 
   heard(bytes) {
-    this.onmessage?.({ data: toBytes(bytes).buffer });
+    this.onmessage?.({ data: Uint8Array.fromBase64(bytes).buffer });
   }
 
   ended() {
@@ -101,17 +101,10 @@ const server = {
     const answer = await fetch('/__rhizome/admission', { method: 'POST', body: device });
     if (!answer.ok) throw new Error(`cannot enroll this device with the dev server: ${await answer.text()}`);
     const { genesis, keys, records, ...peers } = await answer.json();
+    const toBytes = (text) => Uint8Array.fromBase64(text);
     return { genesis: toBytes(genesis), keys: toBytes(keys), records: records.map(toBytes), ...peers };
   },
 };
 
 // Under a framework, the SDK imports this module, also in workers. Those are no devices.
 if (globalThis.document) globalThis[Symbol.for('@rhizome/sdk/dev')] = server;
-
-function toText(bytes) {
-  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''));
-}
-
-function toBytes(text) {
-  return Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
-}

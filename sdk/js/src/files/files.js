@@ -2,10 +2,9 @@
 
 /** @import { FileEntry, FolderInfo, ListFilesOptions, PutFileOptions, TransferOptions } from '../index.js' */
 /** @import { Backend } from '../views/internal.js' */
-import { CHUNK_BYTES, fromBase64, toBlob } from '../attachments.js';
+import { CHUNK_BYTES, toBlob } from '../attachments.js';
 import { opaque } from '../opaque.js';
 import { camelCase, requestFields } from '../spaces/names.js';
-import { base64 } from '../values.js';
 
 export class Files {
   static {
@@ -48,7 +47,7 @@ export class Files {
       signal?.throwIfAborted();
       /** @type {{ data: string, next: number | null }} */
       const { data, next } = await this.#ask('read', { folder, version, offset });
-      chunks.push(new Blob([fromBase64(data)]));
+      chunks.push(new Blob([Uint8Array.fromBase64(data)]));
       await onProgress?.(next ?? bytes, bytes);
       offset = next;
     }
@@ -67,7 +66,7 @@ export class Files {
     for (let offset = 0; ; offset += CHUNK_BYTES) {
       signal?.throwIfAborted();
       const chunk = new Uint8Array(await blob.slice(offset, offset + CHUNK_BYTES).arrayBuffer());
-      const data = base64(chunk);
+      const data = chunk.toBase64();
       if (offset + CHUNK_BYTES >= blob.size) {
         const { lastModified } = /** @type {Partial<File>} */ (blob);
         /** @type {FileEntry} */

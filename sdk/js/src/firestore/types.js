@@ -3,7 +3,7 @@
 
 import { shared } from '../copies.js';
 import { opaque } from '../opaque.js';
-import { TO_TEXT, base64, doubles, tagged } from '../values.js';
+import { TO_TEXT, doubles, tagged } from '../values.js';
 import { FirestoreError, checkedJson, invalid, mustBe } from './error.js';
 
 const SECONDS_MIN = -62_135_596_800; // The year 1.
@@ -160,7 +160,7 @@ export class Bytes {
 
   static fromBase64String(text) {
     try {
-      return new Bytes(Uint8Array.from(atob(text), (one) => one.charCodeAt(0)));
+      return new Bytes(Uint8Array.fromBase64(text));
     } catch (error) {
       throw invalid(`Bytes.fromBase64String(): the argument is not valid Base64: ${error.message}`);
     }
@@ -171,7 +171,7 @@ export class Bytes {
   }
 
   toBase64() {
-    return base64(this._bytes);
+    return this._bytes.toBase64();
   }
 
   toUint8Array() {

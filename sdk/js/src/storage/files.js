@@ -3,7 +3,6 @@
 
 import { downloadAttachment, uploadAttachment } from '../attachments.js';
 import { Records } from '../firestore/records.js';
-import { base64 } from '../values.js';
 import { storageError } from './error.js';
 import { editMetadata } from './metadata.js';
 import { PRIVATE } from './url.js';
@@ -25,7 +24,7 @@ const FILE_BYTES_MAX = 32 << 20;
 const PATH_BYTES_MAX = 1_024;
 
 /** @param {string} name */
-const idOf = (name) => base64(new TextEncoder().encode(name)).replaceAll('/', '-');
+const idOf = (name) => new TextEncoder().encode(name).toBase64().replaceAll('/', '-');
 
 /** @param {FullMetadata} metadata */
 const chunksOf = ({ generation, size }) => Array.from({ length: Math.ceil(size / CHUNK_BYTES) }, (_, n) => `chunks/${generation}-${n}`);

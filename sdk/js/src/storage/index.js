@@ -51,8 +51,7 @@ async function decoded(value, format) {
   if (format === 'raw') return new Blob([value]);
   if (format === 'data_url' && value.startsWith('data:')) return (await fetch(value)).blob();
   if (format !== 'base64' && format !== 'base64url') return undefined;
-  const binary = atob(value.replaceAll('-', '+').replaceAll('_', '/'));
-  return new Blob([Uint8Array.from(binary, (character) => character.charCodeAt(0))]);
+  return new Blob([Uint8Array.fromBase64(value.replaceAll('-', '+').replaceAll('_', '/'))]);
 }
 
 /** @type {Api['getDownloadURL']} */

@@ -1,7 +1,5 @@
 // Formats and parses download URLs (`docs/format/firebase-records.md`).
 
-import { base64 } from '../values.js';
-
 /** @typedef {{ project: string, space: string, bucket: string, path: string }} FileAddress */
 
 /** The `.invalid` domain never resolves, so no server can receive a request for a file. */
@@ -44,7 +42,7 @@ export function parseShortUrl(url) {
 
 /** @param {Blob} blob @param {string} location the file's `gs://` URL */
 export async function dataUrl(blob, location) {
-  const contents = base64(new Uint8Array(await blob.arrayBuffer()));
+  const contents = new Uint8Array(await blob.arrayBuffer()).toBase64();
   return `data:${mediaType(blob)};${new URLSearchParams({ ref: location })};base64,${contents}`;
 }
 

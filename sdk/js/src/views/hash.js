@@ -1,12 +1,9 @@
 // Hashes of states and modules.
 
-/** @param {Uint8Array} bytes */
-export const hex = (bytes) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
-
 /** @param {string | Uint8Array} data */
 export async function sha256(data) {
   const bytes = typeof data === 'string' ? new TextEncoder().encode(data) : new Uint8Array(data);
-  return hex(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes)));
+  return new Uint8Array(await crypto.subtle.digest('SHA-256', bytes)).toHex();
 }
 
 /**

@@ -4,7 +4,6 @@
 /** @import { Backend } from './internal.js' */
 import { RhizomeError } from '../error.js';
 import { opaque } from '../opaque.js';
-import { hex } from './hash.js';
 
 /** Ids increase, because the events of one batch are ordered by id. */
 let lastId = 0;
@@ -44,7 +43,7 @@ export class Stream {
     if (typeof type !== 'string' || !type) throw RhizomeError.invalid('emit(): type must be a non-empty string');
     if (typeof key !== 'string') throw RhizomeError.invalid('emit(): options must be { key } with a string');
     lastId = Math.max(lastId + 1, Date.now() * 1000);
-    const id = lastId.toString(16).padStart(14, '0') + hex(crypto.getRandomValues(new Uint8Array(8)));
+    const id = lastId.toString(16).padStart(14, '0') + crypto.getRandomValues(new Uint8Array(8)).toHex();
     return [this._db.doc(`rhizome.events/${this.name}/items/${id}`), { type, key, data }];
   }
 

@@ -6,7 +6,7 @@
 /** @typedef {{ output?: Uint8Array, error?: string }} Reply */
 import { RhizomeError } from '../error.js';
 import { platform } from '../platform.js';
-import { TAGS, base64, decode } from '../values.js';
+import { TAGS, decode } from '../values.js';
 import { STATE_BYTES_MAX, stopped } from './fold.js';
 import { cidOf } from './hash.js';
 
@@ -49,7 +49,7 @@ export async function wasmMachine({ wasm, name: given, timeoutMs = 5_000 }, firs
     cbor: true,
     init,
     step: async (state, event) => (await sandbox.call('step', state, event.cbor)) ?? { rejected: 'rejected by the module' },
-    migrate: (state, from) => sandbox.call('migrate', state, btoa(from)),
+    migrate: (state, from) => sandbox.call('migrate', state, new TextEncoder().encode(from).toBase64()),
     async decode(states) {
       const decoded = [];
       for (let [start, end] = [0, 0]; start < states.length; start = end) {
@@ -90,7 +90,7 @@ class Sandbox {
     }
     this.#worker?.postMessage({ module: this.module, name, inputs: inputs.map(TAGS.$bytes) });
     const output = await this.#reply(this.timeoutMs);
-    return output && base64(output);
+    return output?.toBase64();
   }
 
   close() {

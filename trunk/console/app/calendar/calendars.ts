@@ -131,5 +131,5 @@ async function calendarIds(settings: Item[], events: Item[]) {
 
 export async function digest(text: string) {
   const hash = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(text));
-  return [...new Uint8Array(hash, 0, 16)].map((it) => it.toString(16).padStart(2, '0')).join('');
+  return new Uint8Array(hash, 0, 16).toHex();
 }

@@ -70,7 +70,7 @@ export async function storeAttachment(backend, file) {
   const { name, size: bytes } = file;
   if (bytes > ATTACH_BYTES_MAX) throw new Error(`${name} is larger than ${size(ATTACH_BYTES_MAX)}.`);
   const digest = new Uint8Array(await crypto.subtle.digest('SHA-256', await file.arrayBuffer()));
-  const sha256 = Array.from(digest, (byte) => byte.toString(16).padStart(2, '0')).join('');
+  const sha256 = digest.toHex();
   const mediaType = file.type || 'application/octet-stream';
   /** @param {Transfer} transfer */
   const store = async (transfer) => {

@@ -3,7 +3,6 @@
 // Another program can later serve the console's origin and read its storage. Each entry is
 // therefore encrypted with a key derived from a secret that only readers of its source know.
 
-import { base64 } from '../../../../sdk/js/src/values.js';
 import { BlobCache } from './blob-cache.ts';
 
 const NONCE_BYTES = 12;
@@ -13,7 +12,7 @@ export const thumbnailCache = new BlobCache('rhizome-thumbnails', 50e6);
 export async function cacheSlot(secret: string) {
   const { subtle } = crypto;
   const digest = await subtle.digest('SHA-512', new TextEncoder().encode(secret));
-  const [id, name] = [base64(new Uint8Array(digest, 32)), 'AES-GCM'];
+  const [id, name] = [new Uint8Array(digest, 32).toBase64(), 'AES-GCM'];
   const key = await subtle.importKey('raw', digest.slice(0, 32), name, false, [
     'encrypt',
     'decrypt',

@@ -1,9 +1,7 @@
 // Lists, reads and writes the files of a synced folder.
 
 import { sha256 } from '@noble/hashes/sha2.js';
-import { bytesToHex } from '@noble/hashes/utils.js';
-import { CHUNK_BYTES, fromBase64 } from '../../../../sdk/js/src/attachments.js';
-import { base64 } from '../../../../sdk/js/src/values.js';
+import { CHUNK_BYTES } from '../../../../sdk/js/src/attachments.js';
 import { hasCode } from '../model/error.js';
 import { size } from '../model/format.js';
 import type { Backend, Methods } from '../types.js';
@@ -57,7 +55,7 @@ export async function fetchFile(folder: FolderRef, entry: Entry, signal?: AbortS
       { offset },
       signal,
     );
-    chunks.push(new Blob([fromBase64(chunk.data)]));
+    chunks.push(new Blob([Uint8Array.fromBase64(chunk.data)]));
     offset = chunk.next;
   }
   return new Blob(chunks);
@@ -84,7 +82,7 @@ export async function hashOf(file: Blob, signal?: AbortSignal) {
     signal?.throwIfAborted();
     hash.update(new Uint8Array(await file.slice(offset, offset + CHUNK_BYTES).arrayBuffer()));
   }
-  return bytesToHex(hash.digest());
+  return hash.digest().toHex();
 }
 
 /**
@@ -121,7 +119,7 @@ export async function uploadFile({ backend, id: folder }: FolderRef, upload: Upl
     signal?.throwIfAborted();
     const offset = parts.length * CHUNK_BYTES;
     onProgress?.(offset);
-    return base64(new Uint8Array(await file.slice(offset, offset + CHUNK_BYTES).arrayBuffer()));
+    return new Uint8Array(await file.slice(offset, offset + CHUNK_BYTES).arrayBuffer()).toBase64();
   };
   while ((parts.length + 1) * CHUNK_BYTES < file.size) {
     parts.push((await backend.call('files.upload', { folder, data: await nextChunk() })).part);

@@ -1,7 +1,6 @@
 // Reads the dates, thumbnails, previews and texts that pods derive from files, and store in packs.
 // Any member of a space can write a pack, so malformed documents and entries are skipped.
 
-import { fromBase64 } from '../../../../sdk/js/src/attachments.js';
 import { FILES_APP } from '../model/documents.js';
 import { hasCode } from '../model/error.js';
 import { baseName } from '../model/format.js';
@@ -193,7 +192,7 @@ function readPart({ backend, id, space }: FolderRef, version: string) {
   const key = `${space}/${id}/${version}`;
   const fetch = async () => {
     try {
-      const bytes = fromBase64((await backend.call('files.read', { folder: id, version })).data);
+      const bytes = Uint8Array.fromBase64((await backend.call('files.read', { folder: id, version })).data);
       part.length = bytes.length;
       trimParts();
       return bytes;

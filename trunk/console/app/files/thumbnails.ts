@@ -1,6 +1,5 @@
 // Thumbnails and previews: those that a pod derived, or else made in the browser and cached there.
 
-import { fromBase64 } from '../../../../sdk/js/src/attachments.js';
 import { dataUrl } from '../ui/files.js';
 import { cacheSlot } from './cache-slot.ts';
 import { type Entry, type FolderRef, contentKey, fetchFile } from './contents.ts';
@@ -85,5 +84,5 @@ async function shrink(picture: Blob) {
   pen.drawImage(bitmap, left, top, side, side, 0, 0, SIDE_PIXELS, SIDE_PIXELS);
   bitmap.close();
   // The asynchronous encoders wait for idle time, which can stall the queue for seconds.
-  return new Blob([fromBase64(canvas.toDataURL('image/jpeg', 0.75).split(',')[1])]);
+  return new Blob([Uint8Array.fromBase64(canvas.toDataURL('image/jpeg', 0.75).split(',')[1])]);
 }

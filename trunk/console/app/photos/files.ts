@@ -1,7 +1,6 @@
 // Downloads, deletes and uploads the files of photos.
 
 import { zip } from '../../../../sdk/js/src/account/zip.js';
-import { fromBase64 } from '../../../../sdk/js/src/attachments.js';
 import { READ_BYTES_MAX, openFile, readChunk } from '../files/contents.ts';
 import { type Folder, foldersIn } from '../files/folder.ts';
 import { numbered } from '../files/names.ts';
@@ -48,7 +47,7 @@ async function* chunksOf({ folder, entry }: Located) {
     const chunk: { data: string; next?: number | null } = await readChunk(folder, entry, {
       offset,
     });
-    yield fromBase64(chunk.data);
+    yield Uint8Array.fromBase64(chunk.data);
     offset = chunk.next;
   }
 }

@@ -88,7 +88,7 @@ export class Site {
     if (!response.ok) throw new Error(`the origin responded with status ${response.status}`);
     const { v: version, name, record, mirrors } = await response.json();
     if (version !== 1 || !Array.isArray(mirrors)) throw new Error('unsupported site.json');
-    const bytes = Uint8Array.from(atob(record), (character) => character.charCodeAt(0));
+    const bytes = Uint8Array.fromBase64(record);
     const signed = await verifyRecord(this.name ?? name, bytes).catch(warn);
     if (signed && !(known.signed && isOlder(signed, known.signed))) return { signed, mirrors, status: 'current' };
     if (signed) warn(`refused root ${signed.root}: it is older than one seen before`);

@@ -1,7 +1,5 @@
 // HTTP requests for the cards and inboxes of handles. The server is a stranger's.
 
-import { fromHex, toHex } from './hex.js';
-
 const TIMEOUT_MS = 30_000;
 
 /**
@@ -15,7 +13,7 @@ export async function fetchBounded(url, body, bytesMax, signal) {
   signal.addEventListener('abort', abort);
   try {
     const response = await fetch(url, {
-      ...(body && { method: 'POST', body: fromHex(body) }),
+      ...(body && { method: 'POST', body: Uint8Array.fromHex(body) }),
       credentials: 'omit',
       redirect: 'error',
       referrerPolicy: 'no-referrer',
@@ -25,7 +23,7 @@ export async function fetchBounded(url, body, bytesMax, signal) {
     for (const reader = response.body?.getReader(); reader && hex.length <= 2 * bytesMax; ) {
       const { done, value } = await reader.read();
       if (done) break;
-      hex += toHex(value);
+      hex += value.toHex();
     }
     return { status: response.status, body: hex };
   } catch {

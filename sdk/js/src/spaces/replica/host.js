@@ -4,7 +4,6 @@
 import { RhizomeError } from '../../error.js';
 import { Pod } from '../../pod.js';
 import { fetchBounded } from './fetch.js';
-import { fromHex } from './hex.js';
 import { PresenceTable } from './presence-table.js';
 import { PacketSocket } from './sockets.js';
 
@@ -46,7 +45,7 @@ export class SpaceHost {
     openSpace: ({ space }) => this.#inTurn(space, () => this.#load(space)),
     storeSpace: ({ space, genesis, keys }) => this.#inTurn(space, async () => {
       await this.#unload(space);
-      await this.#withDisk(space, (disk) => disk.keepIdentity(fromHex(genesis), fromHex(keys)));
+      await this.#withDisk(space, (disk) => disk.keepIdentity(Uint8Array.fromHex(genesis), Uint8Array.fromHex(keys)));
     }),
     closeSpace: ({ space, erase }) => this.#inTurn(space, async () => {
       await this.#unload(space);

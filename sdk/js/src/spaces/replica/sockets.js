@@ -1,7 +1,6 @@
 // WebSockets for the space and account conversations. The replica encrypts and decrypts their packets.
 
 import { openSocket } from '../../connection.js';
-import { fromHex, toHex } from './hex.js';
 
 export class PacketSocket {
   #socket;
@@ -24,7 +23,7 @@ export class PacketSocket {
       this.#wake();
     };
     this.#socket.onmessage = (/** @type {MessageEvent} */ { data }) => {
-      if (typeof data !== 'string') this.#received.push(toHex(new Uint8Array(data)));
+      if (typeof data !== 'string') this.#received.push(new Uint8Array(data).toHex());
       this.#wake();
     };
   }
@@ -35,7 +34,7 @@ export class PacketSocket {
    */
   async exchange(packets) {
     await this.#until(() => this.#isOpen);
-    if (!this.#isClosed) for (const packet of packets) this.#socket.send(fromHex(packet));
+    if (!this.#isClosed) for (const packet of packets) this.#socket.send(Uint8Array.fromHex(packet));
     await this.#until(() => this.#received.length > 0);
     return this.#received.shift();
   }

@@ -1,6 +1,5 @@
 // The texts that a phone searches. It fetches those of the newest files, within a budget.
 
-import { fromBase64 } from '../../../../../sdk/js/src/attachments.js';
 import { yieldToPage } from '../../files/queries.ts';
 import { hasCode } from '../../model/error.js';
 import type { Text } from './catalog.ts';
@@ -89,7 +88,7 @@ export class Texts {
     const fetch = async () => {
       if (this.#unavailable.size >= PARALLEL_FETCHES) return undefined;
       try {
-        return new Blob([fromBase64((await backend.call('files.read', { folder: id, version: text.block })).data)]);
+        return new Blob([Uint8Array.fromBase64((await backend.call('files.read', { folder: id, version: text.block })).data)]);
       } catch (error) {
         if (!['unavailable', 'not-found', 'data-loss'].some((code) => hasCode(error, code))) throw error;
         this.#failedMs = Date.now();
