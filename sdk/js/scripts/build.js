@@ -71,4 +71,4 @@ const folder = resolve(ROOT, process.env.CARGO_TARGET_DIR ?? 'target', 'web');
 cargo(findToolchain(), 'build', '-p', 'rhizome-wasm', '--profile', 'web', '--target', TARGET, '--target-dir', folder);
 const built = join(folder, TARGET, 'web/rhizome_wasm.wasm');
 cargo({ program: 'cargo' }, 'run', '-p', 'rhizome-bindings', '--', built, 'sdk/js/wasm');
-await import('./bundle-worker.js');
+await import('./bundle.js');

@@ -7,7 +7,6 @@ import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Sha256 } from '../src/account/sha256.js';
 import { Rhizome } from '../src/index.js';
 import { closing, newAccount, signupHost, uploaded } from './account-support.js';
 import { emptyFolder } from './browser/build.js';
@@ -23,14 +22,6 @@ async function extracted(t, stream) {
 }
 
 const lines = (...path) => readFileSync(join(...path), 'utf8').split('\n').filter(Boolean).map((line) => JSON.parse(line));
-
-test('the streamed hash is SHA-256 at every length around a block boundary', () => {
-  for (let length = 0; length <= 200; length += 1) {
-    const [bytes, hash] = [randomBytes(length), new Sha256()];
-    for (const part of [bytes.subarray(0, 7), bytes.subarray(7)]) hash.update(part);
-    assert.equal(hash.digest(), createHash('sha256').update(bytes).digest('hex'));
-  }
-});
 
 test('a new device exports documents, attachments, folders and spaces, and a pod imports them', { skip }, async (t) => {
   const { url: link } = await (await signupHost(t)).newLink();
@@ -62,6 +53,8 @@ test('a new device exports documents, attachments, folders and spaces, and a pod
   assert.deepEqual(documents.find(({ path }) => path === 'lists/songs').fields, { first: 'new' });
   assert.match(readFileSync(join(root, 'documents.jsonl'), 'utf8'), /"double":1.0,"large":9007199254740993/);
   assert.deepEqual(lines(root, 'attachments.jsonl').map(({ file }) => readFileSync(join(root, file))), [scan, photo]);
+  const hex = (bytes) => createHash('sha256').update(bytes).digest('hex');
+  assert.deepEqual(lines(root, 'attachments.jsonl').map(({ sha256 }) => sha256), [scan, photo].map(hex));
   assert.equal(new Set(readdirSync(join(root, 'files')).map((name) => name.toLowerCase())).size, 2);
   assert.equal(readFileSync(join(root, 'folders/Documents/letters/2026/bank.txt'), 'utf8'), 'Dear bank');
   assert.deepEqual(readFileSync(join(root, 'spaces/_.._Band/files/gig.jpg')), photo);
@@ -102,4 +95,14 @@ test('a pod without an account exports too', async (t) => {
   await pod.connect(APP).doc('notes/plan').set({ n: 1 });
   const root = await extracted(t, await pod.account.export());
   assert.deepEqual(lines(root, 'documents.jsonl'), [{ app: APP, fields: { n: 1 }, path: 'notes/plan' }]);
+});
+
+test('an export can be cancelled or aborted', async (t) => {
+  const [pod, controller] = [await closing(t, Rhizome.open()), new AbortController()];
+  const reader = (await pod.account.export()).getReader();
+  await reader.read();
+  await reader.cancel();
+  const aborted = await pod.account.export({ signal: controller.signal });
+  controller.abort();
+  await assert.rejects(new Response(aborted).blob(), { name: 'AbortError' });
 });

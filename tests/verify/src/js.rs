@@ -178,8 +178,8 @@ fn build_package(root: &Path, options: Options) -> Outcome {
     let program = Path::new(&target(root)).join("debug").join(BINDINGS);
     let replica = web::replica(root);
     let bind = Step::program(program).with(&[&replica.to_string_lossy(), REPLICA]);
-    let worker = Step::program("node").with(&["sdk/js/scripts/bundle-worker.js"]);
-    all(&[build, bind, worker], root, options.long)
+    let bundle = Step::program("node").with(&["sdk/js/scripts/bundle.js"]);
+    all(&[build, bind, bundle], root, options.long)
 }
 
 #[cfg(test)]

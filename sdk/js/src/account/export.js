@@ -5,15 +5,14 @@
 /** @import { ExportOptions } from './index.js' */
 /** @import { Replica } from './steps.js' */
 /** @import { ZipFile } from './zip.js' */
+/** @typedef {typeof import('./archive.js')} Libraries */
 /** @typedef {{ app: string, path: string, fields: string, replica: Replica }} Exported */
 /** @typedef {{ app: string, path: string, space: string, unbinding?: boolean }} Binding */
 import { downloadAttachment } from '../attachments.js';
 import { RhizomeError } from '../error.js';
 import { Files } from '../files/files.js';
 import { TAGS, decode } from '../values.js';
-import { Sha256 } from './sha256.js';
 import { spaceOf, step, until } from './steps.js';
-import { zip } from './zip.js';
 
 /** Its documents are the versions of synced files, which are exported as folders instead. */
 const FILES_APP = 'org.rhizome.files';
@@ -38,7 +37,8 @@ const utf8 = (text) => new TextEncoder().encode(text);
 
 /** @param {OpenPod} pod @param {ExportOptions} options */
 export async function exportArchive(pod, options = {}) {
-  const exporter = new Exporter(pod, options);
+  const { sha256, zip } = await loadLibraries();
+  const exporter = new Exporter(pod, options, sha256);
   await exporter.prepare();
   const chunks = zip(exporter.files());
   return new ReadableStream({
@@ -52,9 +52,17 @@ export async function exportArchive(pod, options = {}) {
   });
 }
 
+/** @returns {Promise<Libraries>} */
+function loadLibraries() {
+  // eslint-disable-next-line @typescript-eslint/ban-ts-comment -- Absent until the first build.
+  // @ts-ignore
+  return import('../../wasm/rhizome_archive.js');
+}
+
 class Exporter {
   #pod;
   #options;
+  #sha256;
   /** @type {string[]} */
   #missing = [];
   /** @type {Map<string, { name: string, replica: Replica }>} The spaces that can be read, by id. */
@@ -62,10 +70,11 @@ class Exporter {
   /** The paths in the archive, in lower case, because some file systems ignore the case. */
   #taken = new Set();
 
-  /** @param {OpenPod} pod @param {ExportOptions} options */
-  constructor(pod, options) {
+  /** @param {OpenPod} pod @param {ExportOptions} options @param {Libraries['sha256']} sha256 */
+  constructor(pod, options, sha256) {
     this.#pod = pod;
     this.#options = options;
+    this.#sha256 = sha256;
   }
 
   /** Waits until every replica has what its host has confirmed. */
@@ -121,9 +130,9 @@ class Exporter {
     for (const [link, { attachment, path, replica }] of attachments) {
       const blob = await this.#attempt(`an attachment of ${root}${path}`, () => downloadAttachment(replica, attachment, { signal }));
       if (!blob) continue;
-      const [name, hash] = [this.#freePath(`${root}files/`, attachment.__blob__.name || link), new Sha256()];
+      const [name, hash] = [this.#freePath(`${root}files/`, attachment.__blob__.name || link), this.#sha256.create()];
       yield { name, chunks: chunksOf(blob, hash) };
-      listed.push(utf8(`${JSON.stringify({ file: name.slice(root.length), link, sha256: hash.digest() })}\n`));
+      listed.push(utf8(`${JSON.stringify({ file: name.slice(root.length), link, sha256: hash.digest().toHex() })}\n`));
     }
     if (listed.length > 0) yield { name: `${root}attachments.jsonl`, chunks: listed };
     yield* this.#folders(`${root}folders/`, new Files(replica));
@@ -219,7 +228,7 @@ function attachmentsIn(fields) {
   return found;
 }
 
-/** @param {Blob} blob @param {Sha256} [hash] */
+/** @param {Blob} blob @param {{ update(bytes: Uint8Array): unknown }} [hash] */
 async function* chunksOf(blob, hash) {
   for (let at = 0; at < blob.size; at += 1 << 20) {
     const chunk = new Uint8Array(await blob.slice(at, at + (1 << 20)).arrayBuffer());

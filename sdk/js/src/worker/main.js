@@ -1,5 +1,5 @@
 // The worker that runs a large pod for the leading tab, with its journal and its index on disk.
-// `scripts/bundle-worker.js` makes it one file, which bundlers copy as they do the WebAssembly.
+// `scripts/bundle.js` makes it one file, which bundlers copy as they do the WebAssembly.
 
 import { cacheLimit } from '../disks/blocks.js';
 import { BrowserDisk, cleared, paging, spaceDatabases } from '../disks/indexeddb.js';
