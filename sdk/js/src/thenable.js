@@ -1,6 +1,6 @@
 // Guards against objects that look like a promise but can never settle.
 
-/** @type {(value: unknown) => value is PromiseLike<unknown>} */
+/** @param {unknown} value @returns {value is PromiseLike<unknown>} */
 export const isThenable = (value) => typeof Object(value).then === 'function';
 
 /**

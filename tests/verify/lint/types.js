@@ -1,10 +1,11 @@
 // Strict type checks. The `tsc` command would also report errors in every exempt file that a
 // checked file imports, so this module asks the compiler about the checked files only.
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import ts from 'typescript';
+// `typescript` is version 6, which typescript-eslint needs.
+import { API, JsxEmit, ModuleDetectionKind, ModuleKind, ScriptTarget, formatDiagnostics } from 'typescript7/sync';
 
 const SDK = fileURLToPath(new URL('../../../sdk/js', import.meta.url));
 const TYPES = fileURLToPath(new URL('node_modules/@types', import.meta.url));
@@ -12,12 +13,11 @@ const TYPES = fileURLToPath(new URL('node_modules/@types', import.meta.url));
 /** Options that a folder's `tsconfig.json` cannot override. */
 const REQUIRED = { strict: true, allowJs: true, checkJs: true, noEmit: true, skipLibCheck: false };
 
-/** @type {ts.CompilerOptions} */
 const DEFAULTS = {
-  target: ts.ScriptTarget.ES2023,
-  module: ts.ModuleKind.Preserve,
-  moduleDetection: ts.ModuleDetectionKind.Force,
-  jsx: ts.JsxEmit.ReactJSX,
+  target: ScriptTarget.ES2026,
+  module: ModuleKind.Preserve,
+  moduleDetection: ModuleDetectionKind.Force,
+  jsx: JsxEmit.ReactJSX,
   typeRoots: [TYPES],
   types: ['node'],
 };
@@ -28,33 +28,32 @@ const DEFAULTS = {
  * @param {string[]} files Absolute paths.
  */
 export function typeErrors(root, files) {
-  /** @type {Map<string | undefined, string[]>} */
-  const projects = new Map();
-  for (const file of files) {
-    const config = ts.findConfigFile(dirname(file), (path) => path.startsWith(root) && ts.sys.fileExists(path));
-    projects.set(config, [...(projects.get(config) ?? []), file]);
-  }
-  return ts.formatDiagnostics(
-    [...projects].flatMap(([config, members]) => diagnostics(config, members)),
-    { getCanonicalFileName: (name) => name, getCurrentDirectory: () => root, getNewLine: () => '\n' },
-  );
+  const projects = Map.groupBy(files, (file) => nearestConfig(root, dirname(file)));
+  using api = new API({ cwd: root });
+  return formatDiagnostics([...projects].flatMap(([config, members]) => diagnostics(api, config, members)), api);
+}
+
+/** @type {(root: string, folder: string) => string | undefined} */
+function nearestConfig(root, folder) {
+  if (!folder.startsWith(root)) return undefined;
+  const path = join(folder, 'tsconfig.json');
+  return existsSync(path) ? path : nearestConfig(root, dirname(folder));
 }
 
 /**
+ * @param {API} api
  * @param {string | undefined} config Path of the nearest `tsconfig.json`.
  * @param {string[]} files
  */
-function diagnostics(config, files) {
-  const local = config
-    ? ts.parseJsonSourceFileConfigFileContent(ts.readJsonConfigFile(config, ts.sys.readFile), ts.sys, dirname(config), REQUIRED)
-    : undefined;
+function diagnostics(api, config, files) {
+  const local = config ? api.parseConfigFile(config) : undefined;
   const paths = { ...packagePaths(), ...local?.options.paths };
-  const program = ts.createProgram(files, { ...DEFAULTS, pathsBasePath: SDK, ...local?.options, ...REQUIRED, paths });
-  const sources = files.flatMap((file) => program.getSourceFile(file) ?? []);
+  const program = api.createProgram(files, { ...DEFAULTS, ...local?.options, ...REQUIRED, paths });
   return [
-    ...(local ? ts.getConfigFileParsingDiagnostics(local) : []),
-    ...program.getOptionsDiagnostics(),
-    ...sources.flatMap((source) => [...program.getSyntacticDiagnostics(source), ...program.getSemanticDiagnostics(source)]),
+    ...(local?.errors ?? []),
+    ...program.getProgramDiagnostics(),
+    ...program.getSyntacticDiagnostics(files),
+    ...program.getSemanticDiagnostics(files),
   ];
 }
 
