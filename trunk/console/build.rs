@@ -110,7 +110,7 @@ fn install(packages: &Path) -> io::Result<()> {
 fn run(command: &mut Command) -> io::Result<String> {
     let output = command.stdin(Stdio::null()).output()?;
     if output.status.success() {
-        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
+        return Ok(String::from_utf8_lossy_owned(output.stdout));
     }
     let errors = String::from_utf8_lossy(&output.stderr);
     eprintln!("{errors}");

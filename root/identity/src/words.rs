@@ -38,24 +38,8 @@ const WORD_SHOWN_MAX: usize = 16;
 
 /// The word of the list that fewest edits away; the earlier one of two.
 fn nearest(word: &str) -> &'static str {
-    let word: Vec<char> = word.chars().collect();
-    list().iter().copied().min_by_key(|other| distance(&word, other)).expect("the list has words")
-}
-
-/// Levenshtein distance.
-fn distance(left: &[char], right: &str) -> usize {
-    let right: Vec<char> = right.chars().collect();
-    let mut row: Vec<usize> = (0..=right.len()).collect();
-    for (at, one) in left.iter().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = at + 1;
-        for (to, other) in right.iter().enumerate() {
-            let replaced = diagonal + usize::from(one != other);
-            diagonal = row[to + 1];
-            row[to + 1] = replaced.min(diagonal + 1).min(row[to] + 1);
-        }
-    }
-    row[right.len()]
+    let distance = |other: &&str| strsim::levenshtein(word, other);
+    list().iter().copied().min_by_key(distance).expect("the list has words")
 }
 
 #[cfg(test)]

@@ -246,7 +246,7 @@ fn read_small(path: &Path) -> io::Result<String> {
     let mut bytes = vec![0; FORMAT_BYTES_MAX];
     let count = platform::read_at(&file, 0, &mut bytes)?;
     bytes.truncate(count);
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    Ok(String::from_utf8_lossy_owned(bytes))
 }
 
 /// Writes a small file so that a crash leaves the old one or the new one.

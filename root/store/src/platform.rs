@@ -146,14 +146,14 @@ pub(crate) fn lock_file(path: &Path) -> Result<File, LockError> {
 /// has a copy of every descriptor for a moment, and with it the lock.
 pub(crate) fn unlock_file(file: &File) {
     // If it fails, closing does it a little later.
-    let _ = fs4::FileExt::unlock(file);
+    let _ = file.unlock();
 }
 
 fn try_lock(file: &File) -> Result<(), LockError> {
-    match fs4::FileExt::try_lock(file) {
+    match file.try_lock() {
         Ok(()) => Ok(()),
-        Err(fs4::TryLockError::WouldBlock) => Err(LockError::Held),
-        Err(fs4::TryLockError::Error(source)) => Err(LockError::Disk { source }),
+        Err(std::fs::TryLockError::WouldBlock) => Err(LockError::Held),
+        Err(std::fs::TryLockError::Error(source)) => Err(LockError::Disk { source }),
     }
 }
 

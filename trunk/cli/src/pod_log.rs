@@ -56,7 +56,7 @@ pub(crate) fn tail(path: &Path, from: u64) -> String {
         file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
         Ok(bytes)
     };
-    read().map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
+    read().map(String::from_utf8_lossy_owned).unwrap_or_default()
 }
 
 #[cfg(test)]

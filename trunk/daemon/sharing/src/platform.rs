@@ -125,7 +125,7 @@ impl SpacePlatform for Pod {
         let home = self.node.home().space(&of.id());
         // A note that cannot be read still exists.
         let bytes = home.dir().join(name).exists().then(|| home.note(name).unwrap_or_default())?;
-        Some(String::from_utf8_lossy(&bytes).into_owned())
+        Some(String::from_utf8_lossy_owned(bytes))
     }
 
     fn write_note<'a>(

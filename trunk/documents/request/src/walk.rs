@@ -134,7 +134,7 @@ pub fn apps(index: &dyn Index) -> Result<Vec<String>, ApiError> {
         let Some(app) = next else { return Ok(found) };
         // No name of an app holds a byte below 2: what follows is the next app's.
         from = [&[VIEW], app.as_slice(), &[1]].concat();
-        found.push(String::from_utf8_lossy(&app).into_owned());
+        found.push(String::from_utf8_lossy_owned(app));
     }
 }
 

@@ -38,7 +38,7 @@ pub(crate) fn run(
     if status.success() {
         return Ok(());
     }
-    let errors = String::from_utf8_lossy(&read(ERRORS_FILE, ERRORS_BYTES_MAX)?).into_owned();
+    let errors = String::from_utf8_lossy_owned(read(ERRORS_FILE, ERRORS_BYTES_MAX)?);
     // 127 is the exit code of a program whose shared libraries are missing.
     let is_incomplete = status.code() == Some(127) || NO_CODEC.iter().any(|it| errors.contains(it));
     Err(match platform::is_over_limit(status) {

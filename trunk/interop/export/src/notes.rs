@@ -270,7 +270,7 @@ fn long_note(
     let is_whole = note_path(fields).is_some();
     if !is_whole && fs::metadata(from).map_err(failed)?.len() <= NOTE_BYTES_MAX {
         let text = fs::read(from).map_err(failed)?;
-        let text = String::from_utf8_lossy(&text).into_owned();
+        let text = String::from_utf8_lossy_owned(text);
         fields.insert("body".to_owned(), Field::Text(text));
         note(target, folder, fields, files, document)?;
         // The note has more around its text.

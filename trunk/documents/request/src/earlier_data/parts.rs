@@ -64,11 +64,7 @@ fn pieces(value: &Value) -> Vec<Value> {
 fn text_pieces(mut text: &str) -> Vec<Value> {
     let mut pieces = Vec::new();
     while !text.is_empty() {
-        let mut end = text.len().min(PART_BYTES_MAX);
-        while !text.is_char_boundary(end) {
-            end -= 1;
-        }
-        let (piece, rest) = text.split_at(end);
+        let (piece, rest) = text.split_at(text.floor_char_boundary(PART_BYTES_MAX));
         pieces.push(Value::Text(piece.to_owned()));
         text = rest;
     }

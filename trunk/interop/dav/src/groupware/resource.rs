@@ -221,7 +221,7 @@ pub(super) fn recurrence_id(fields: &Fields) -> Option<i64> {
 /// `None` if `value` is not an attachment.
 fn load_text(value: &Value, load: Load<'_>) -> Result<Option<String>> {
     let Ok(blob) = BlobRef::from_value(value) else { return Ok(None) };
-    Ok(Some(String::from_utf8_lossy(&load(&blob)?).into_owned()))
+    Ok(Some(String::from_utf8_lossy_owned(load(&blob)?)))
 }
 
 fn attachments(fields: &Fields, load: Load<'_>) -> Result<Vec<Option<Vec<u8>>>> {

@@ -94,7 +94,7 @@ pub(super) async fn text(pod: &mut Connection, path: &str, pointer: &str) -> Out
     let (app, path, pointer) = (own_app(), path.to_owned(), pointer.to_owned());
     let source = Source::Attachment(AttachmentRequest { app, path, pointer, ..Default::default() });
     match read(pod, &source, Some(0), TEXT_BYTES_MAX).await? {
-        (bytes, None) => Ok(String::from_utf8_lossy(&bytes).into_owned()),
+        (bytes, None) => Ok(String::from_utf8_lossy_owned(bytes)),
         _ => Err(invalid("the text is too long")),
     }
 }

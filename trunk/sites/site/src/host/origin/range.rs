@@ -5,15 +5,9 @@ use std::ops::Range;
 /// The requested part of a file, which is empty if the range cannot be satisfied. `None` means that
 /// the header is ignored, as the standard allows: it is invalid or has several ranges.
 pub(super) fn select(header: &str, size: u64) -> Option<Range<u64>> {
-    let number = |text: &str| text.parse::<u64>().ok();
-    match header.strip_prefix("bytes=")?.trim().split_once('-')? {
-        ("", length) => Some(size.saturating_sub(number(length)?)..size),
-        (first, "") => Some(number(first)?..size),
-        (first, last) => {
-            let (first, last) = (number(first)?, number(last)?);
-            (first <= last).then(|| first..size.min(last.saturating_add(1)))
-        }
-    }
+    let ranges = http_range_header::parse_range_header(header).ok().filter(|it| it.len() == 1)?;
+    let part = ranges.validate(size).unwrap_or_default().pop();
+    Some(part.map_or(size..size, |part| *part.start()..part.end() + 1))
 }
 
 #[cfg(test)]
@@ -27,6 +21,7 @@ mod tests {
         for (range, part) in [("0-0", 0..1), ("4-", 4..10), ("-3", 7..10), ("-30", 0..10)] {
             assert_eq!(of_ten(range), Some(part));
         }
+        assert_eq!(select("bytes=-3", 0), Some(0..0));
         assert_eq!(of_ten(&huge), Some(2..10));
         assert!(["10-", "12-20", "-0"].iter().all(|range| of_ten(range).unwrap().is_empty()));
         assert!(["", "-", "5-2", "a-b", "0-1,4-5"].iter().all(|range| of_ten(range).is_none()));
