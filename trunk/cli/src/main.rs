@@ -11,6 +11,7 @@ mod context;
 mod daemon;
 mod demo;
 mod failure;
+mod format;
 mod look;
 mod parse;
 mod platform;
@@ -25,7 +26,7 @@ mod verdict;
 
 use arguments::Command;
 use commands::data::DataCommand;
-use rhizome_api::{ApiError, Problem, format};
+use rhizome_api::{ApiError, Problem};
 use std::process::ExitCode;
 
 /// An event takes some hundred allocations: with the system's allocator they are a fifth of its

@@ -2,6 +2,7 @@
 
 use crate::format::clean_line;
 use crate::look::{Look, Tone};
+use unicode_width::UnicodeWidthStr;
 
 /// Rows under a head.
 #[derive(Clone, Debug, Default)]
@@ -28,8 +29,8 @@ impl Table {
             return self.rows.iter().map(|row| row.join("\t") + "\n").collect();
         }
         let width = |at: usize| {
-            let cells = self.rows.iter().map(|row| row[at].chars().count());
-            cells.chain([self.head[at].chars().count()]).max().unwrap_or(0)
+            let cells = self.rows.iter().map(|row| row[at].width());
+            cells.chain([self.head[at].width()]).max().unwrap_or(0)
         };
         let widths: Vec<usize> = (0..self.head.len()).map(width).collect();
         let head = line(&self.head, &widths).to_uppercase();
@@ -46,7 +47,7 @@ fn line(cells: &[impl AsRef<str>], widths: &[usize]) -> String {
     for (cell, width) in cells.iter().zip(widths) {
         let cell = cell.as_ref();
         out += cell;
-        out.extend(std::iter::repeat_n(' ', width - cell.chars().count() + 2));
+        out.extend(std::iter::repeat_n(' ', width - cell.width() + 2));
     }
     out.trim_end().to_owned()
 }
@@ -71,6 +72,15 @@ mod tests {
             Zoë's phone  phone
         "#]]
         .assert_eq(&table().text(&Look::bare()));
+    }
+
+    #[test]
+    fn wide_and_combining_characters_stay_aligned() {
+        let mut table = Table::new(&["name", "kind"]);
+        table.row(&["山田太郎", "phone"]);
+        table.row(&["Zoe\u{308}", "laptop"]);
+        let expected = "NAME      KIND\n山田太郎  phone\nZoe\u{308}       laptop\n";
+        assert_eq!(table.text(&Look::bare()), expected);
     }
 
     #[test]

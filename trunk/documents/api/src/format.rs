@@ -1,7 +1,7 @@
 //! Numbers, sizes, times and untrusted text as people read them.
 
+use bytesize::{ByteSize, ParseOptions, UnitSystem};
 use rhizome_schema::Timestamp;
-use std::time::Duration;
 
 /// A count with thin groups: `1 284`.
 pub fn count(number: u64) -> String {
@@ -38,25 +38,14 @@ pub fn bytes(number: u64) -> String {
     format!("{whole}.{} {}", rest * 10 / 1024, UNITS[unit])
 }
 
-/// Reads a size as people write it: `5GiB`, `500 MB`.
+/// Reads a size with a unit: `5GiB`, `1.5 GB`. `GB` is decimal; `G` and `GiB` are binary.
 pub fn read_bytes(text: &str) -> Result<u64, String> {
-    let digits = text.find(|character: char| !character.is_ascii_digit()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(digits);
-    let wrong = || format!("invalid size `{text}`; use a value such as `500MiB`, `5GiB` or `1TiB`");
-    let number: u64 = number.parse().map_err(|_| wrong())?;
-    let factor = match unit.trim().to_ascii_lowercase().as_str() {
-        "b" => 1,
-        "kb" => 1_000,
-        "mb" => 1_000_000,
-        "gb" => 1_000_000_000,
-        "tb" => 1_000_000_000_000,
-        "k" | "kib" => 1 << 10,
-        "m" | "mib" => 1 << 20,
-        "g" | "gib" => 1 << 30,
-        "t" | "tib" => 1 << 40,
-        _ => return Err(wrong()),
-    };
-    number.checked_mul(factor).ok_or_else(wrong)
+    let has_unit = text.trim_end().ends_with(char::is_alphabetic);
+    match ParseOptions::default().short_units(UnitSystem::Iec).parse(text) {
+        // The parser saturates on overflow.
+        Ok(size) if has_unit && size < ByteSize::MAX => Ok(size.as_u64()),
+        _ => Err(format!("invalid size `{text}`; use a value such as `500MiB`, `5GiB` or `1TiB`")),
+    }
 }
 
 /// How long something takes or took: `340 ms`, `2.1 s`, `3 min`.
@@ -86,25 +75,6 @@ pub fn ago(now_ms: u64, then_ms: u64) -> String {
 /// A moment, to the second.
 pub fn moment(ms: u64) -> String {
     Timestamp::at_ms(ms / 1_000 * 1_000).to_string()
-}
-
-/// Reads `500ms`, `30s`, `2m`, `1h`, `7d`, or a bare number of seconds.
-pub fn read_span(text: &str) -> Result<Duration, String> {
-    let digits = text.find(|character: char| !character.is_ascii_digit()).unwrap_or(text.len());
-    let (number, unit) = text.split_at(digits);
-    let wrong = || {
-        format!("invalid duration `{text}`; use a value such as `500ms`, `30s`, `2m`, `1h` or `7d`")
-    };
-    let number: u64 = number.parse().map_err(|_| wrong())?;
-    let factor = match unit {
-        "ms" => 1,
-        "" | "s" => 1_000,
-        "m" | "min" => 60_000,
-        "h" => 3_600_000,
-        "d" => 86_400_000,
-        _ => return Err(wrong()),
-    };
-    Ok(Duration::from_millis(number.checked_mul(factor).ok_or_else(wrong)?))
 }
 
 /// Text from elsewhere, safe for a terminal: what would move the cursor or turn the direction of
@@ -171,13 +141,20 @@ mod tests {
     }
 
     #[test]
-    fn spans_are_read_and_refused() {
-        assert_eq!(read_span("500ms"), Ok(Duration::from_millis(500)));
-        assert_eq!(read_span("30"), Ok(Duration::from_secs(30)));
-        assert_eq!(read_span("2m"), Ok(Duration::from_secs(120)));
-        assert_eq!(read_span("1h"), Ok(Duration::from_secs(3_600)));
-        for wrong in ["", "s", "3 days", "-1", "99999999999999999999", "18446744073709551615h"] {
-            assert!(read_span(wrong).is_err(), "{wrong}");
+    fn sizes_need_a_unit() {
+        for (text, size) in [
+            ("7b", 7),
+            ("500 MB", 500_000_000),
+            ("1.5GB", 1_500_000_000),
+            ("2k", 2 << 10),
+            ("5G", 5 << 30),
+            ("5gib", 5 << 30),
+            ("1TiB", 1 << 40),
+        ] {
+            assert_eq!(read_bytes(text), Ok(size), "{text}");
+        }
+        for wrong in ["", "5", "1.5", "GB", "-1GB", "1,5GB", "5 apples", "99999999TiB"] {
+            assert!(read_bytes(wrong).is_err(), "{wrong}");
         }
     }
 

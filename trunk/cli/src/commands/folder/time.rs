@@ -9,8 +9,6 @@ use rhizome_api::{ApiError, Problem};
 const EXAMPLES: &str = "use a time such as `2h`, `3 days ago`, `14:30`, `yesterday 18:00`, \
                         `2026-03-01 14:30` or `2026-03-01T14:30:00Z`";
 
-const DAY_MS: u64 = 86_400_000;
-
 /// Parses a past time into milliseconds since 1970. A day without a time means its start.
 pub(super) fn parse(text: &str, now_ms: u64) -> Result<u64, ApiError> {
     parse_in(text, now_ms, local_zone().as_ref())
@@ -48,16 +46,8 @@ fn parse_in(text: &str, now_ms: u64, zone: Option<&TimeZone>) -> Result<u64, &'s
 /// Parses `2h`, `2h ago` or `3 days ago`. A bare number could be a year, so it needs a unit.
 fn age_ms(text: &str) -> Option<u64> {
     let text = text.strip_suffix("ago").unwrap_or(text).trim_end();
-    let (number, unit) = text.split_at(text.find(|one: char| !one.is_ascii_digit())?);
-    let unit = match unit.trim_start() {
-        "second" | "seconds" | "sec" => "s",
-        "minute" | "minutes" | "mins" => "m",
-        "hour" | "hours" => "h",
-        "day" | "days" => "d",
-        "w" | "week" | "weeks" => return number.parse::<u64>().ok()?.checked_mul(7 * DAY_MS),
-        short => short,
-    };
-    u64::try_from(read_span(&format!("{number}{unit}")).ok()?.as_millis()).ok()
+    let age = read_span(text).ok().filter(|_| text.ends_with(char::is_alphabetic))?;
+    u64::try_from(age.as_millis()).ok()
 }
 
 /// Parses `[DAY] [TIME]` in `zone`.
@@ -88,16 +78,8 @@ fn local(text: &str, now_ms: u64, zone: &TimeZone) -> Option<Timestamp> {
 
 /// The zone named by `TZ`, else the system's. Without either, Unix uses UTC.
 fn local_zone() -> Option<TimeZone> {
-    let from_file = |path: &str| TimeZone::tzif("local", &std::fs::read(path).ok()?).ok();
-    match std::env::var("TZ") {
-        Ok(name) if name.is_empty() => Some(TimeZone::UTC),
-        Ok(name) => {
-            let name = name.trim_start_matches(':');
-            TimeZone::get(name).or_else(|_| TimeZone::posix(name)).ok().or_else(|| from_file(name))
-        }
-        Err(_) if cfg!(windows) => TimeZone::try_system().ok(),
-        Err(_) => from_file("/etc/localtime").or(Some(TimeZone::UTC)),
-    }
+    let is_utc = || cfg!(unix) && std::env::var_os("TZ").is_none();
+    TimeZone::try_system().ok().or_else(|| is_utc().then_some(TimeZone::UTC))
 }
 
 #[cfg(test)]
@@ -120,6 +102,8 @@ mod tests {
             ("3 Days ago", "2026-02-26T14:02:10Z"),
             ("1 week ago", "2026-02-22T14:02:10Z"),
             ("9:30", "2026-03-01T08:30:00Z"),
+            ("9:30:05", "2026-03-01T08:30:05Z"),
+            ("1h 30m ago", "2026-03-01T12:32:10Z"),
             ("yesterday", "2026-02-27T23:00:00Z"),
             ("yesterday 18:00", "2026-02-28T17:00:00Z"),
             ("2025-07-01", "2025-06-30T22:00:00Z"),
