@@ -366,6 +366,7 @@ pub const TABLE: &[Row] = &[
     io(
         "trunk/fediverse/posting",
         &[
+            "trunk/documents/text",
             "root/block",
             "root/seal",
             "root/identity",

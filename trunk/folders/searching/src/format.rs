@@ -1,10 +1,11 @@
 //! Which files have searchable text, and how plain text is decoded.
 //!
-//! The phone app has the same rules, in `trunk/console/app/search/contents/formats.ts`.
+//! The phone app has the same extensions, in `trunk/console/app/search/contents/formats.ts`.
 
-use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use rhizome_api::files::PART_BYTES;
 use rhizome_files::RelPath;
 use rhizome_files::pack::PackKind;
+use rhizome_text::Extent;
 
 const PLAIN: [&str; 18] = [
     "txt", "text", "md", "markdown", "csv", "tsv", "log", "json", "xml", "yaml", "yml", "toml",
@@ -47,12 +48,10 @@ pub(crate) fn has_pages(path: &RelPath) -> bool {
     has_extension(path, &PAGED)
 }
 
-/// Decodes by the byte order mark, as UTF-8, or else as Windows-1252. The bytes may end inside a
-/// character.
+/// Decodes the first part of a file. A full one may end inside a character.
 pub(crate) fn decode(bytes: &[u8]) -> String {
-    let is_utf8 = std::str::from_utf8(bytes).err().is_none_or(|it| it.error_len().is_none());
-    let encoding: &'static Encoding = if is_utf8 { UTF_8 } else { WINDOWS_1252 };
-    encoding.decode(bytes).0.into_owned()
+    let extent = if bytes.len() < PART_BYTES { Extent::Whole } else { Extent::Prefix };
+    rhizome_text::decode(bytes, None, extent).text.into_owned()
 }
 
 fn has_extension(path: &RelPath, extensions: &[&str]) -> bool {
@@ -77,6 +76,8 @@ mod tests {
     fn old_and_cut_text_is_decoded() {
         assert_eq!(decode(b"caf\xe9 5"), "café 5");
         assert_eq!(decode(b"\xff\xfea\0\xe9\0"), "aé");
-        assert_eq!(decode(b"\xc3\xa9 \xc3"), "é \u{fffd}");
+        assert_eq!(decode(b"\xa3ukasz Wi\x9cniewski"), "Łukasz Wiśniewski");
+        let cut = [&b" ".repeat(PART_BYTES - 4)[..], b"\xc3\xa9 \xc3"].concat();
+        assert_eq!(decode(&cut).trim_start(), "é \u{fffd}");
     }
 }

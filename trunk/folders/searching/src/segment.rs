@@ -18,7 +18,7 @@ use std::sync::Arc;
 const MANIFEST: u8 = 7;
 
 /// Segments of other versions are rebuilt.
-const VERSION: u8 = 1;
+const VERSION: u8 = 2;
 
 const TEXT: &str = "text";
 
@@ -195,7 +195,7 @@ mod tests {
     #[test]
     fn the_manifest_has_its_documented_form() {
         let (segment, _) = Segment::build(FOLDER, vec![(member(0), "word".to_owned())]).unwrap();
-        let expected = format!(r#"{{"v":1,"bytes":4,"members":[["{:064}",true,0]]}}"#, 0);
+        let expected = format!(r#"{{"v":2,"bytes":4,"members":[["{:064}",true,0]]}}"#, 0);
         assert_eq!(serde_json::to_string(&segment.manifest).unwrap(), expected);
     }
 }

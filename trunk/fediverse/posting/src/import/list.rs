@@ -1,13 +1,13 @@
 //! Reads lists of accounts or domains, as Mastodon exports them or a spreadsheet saves them. Pure.
 
 use rhizome_api::import::Item as Skipped;
+use rhizome_text::{Extent, decode};
 use std::collections::BTreeSet;
 
 /// The first address of each row, and the rows that have none. An address contains no delimiter
 /// or quote, so the file's CSV dialect does not matter.
 pub(crate) fn parse(file: &[u8], with_domains: bool) -> (Vec<String>, Vec<Skipped>) {
-    // A byte order mark selects UTF-16.
-    let text = encoding_rs::UTF_8.decode(file).0.replace("\r\n", "\n").to_lowercase();
+    let text = decode(file, None, Extent::Whole).text.replace("\r\n", "\n").to_lowercase();
     let (mut targets, mut skipped) = (BTreeSet::new(), Vec::new());
     let is_padding = |it: char| it.is_whitespace() || it.is_control() || "\"'@".contains(it);
     for (index, line) in text.split(['\n', '\r']).enumerate() {
