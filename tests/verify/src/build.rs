@@ -62,7 +62,7 @@ pub fn everything(root: &Path) -> Result<Built, Outcome> {
 /// Builds the tests of one package, and the binary if they start it.
 pub fn tests_of(package: &str, root: &Path) -> Result<Built, Outcome> {
     let step = match package {
-        END_TO_END => binary("rhizome").with(&["--test", "it", "--test", "commands"]),
+        END_TO_END => binary("rhizome").with(&["--test", "it"]),
         _ => packages("build", &[package]).with(&["--tests"]),
     };
     compile(step, root)
