@@ -10,7 +10,7 @@ import { ROOT, USER_PAGES, located, read, snippets, snippetsOf } from './support
 const SHELLS = ['sh', 'shell', 'bash', 'console'];
 
 /** Names of warnings and other text that only looks like a command. */
-const NOT_COMMAND = /^(\(conflict |conflict copies|identity size|space of |import ')/;
+const NOT_COMMAND = /\(conflict |^(conflict copies|identity size|space of |import ')/;
 
 /** The words of each simple command in a script, without quotes, comments and redirections. */
 function simpleCommands(script) {
