@@ -11,6 +11,9 @@ const JAVASCRIPT_KB_MAX = 64;
 const FIRESTORE_KB_MAX = 58;
 const WORKER_KB_MAX = 26;
 
+/** A separate chunk, which only `account.export` loads. */
+const ARCHIVE_KB_MAX = 7;
+
 /** By standard library. Catches unnoticed growth (docs/decision/browsers.md). */
 const REPLICA_KB_MAX = { sizeOptimized: 2195, prebuilt: 2290 };
 
@@ -19,7 +22,7 @@ const kB = (bytes) => Math.ceil(bytes.length / 1_000);
 
 /** All of an entry, with what lies between it and the replica. */
 async function bundled(entry) {
-  const options = { bundle: true, minify: true, format: 'esm', write: false };
+  const options = { bundle: true, minify: true, format: 'esm', write: false, external: ['*/rhizome_archive.js'] };
   return (await build({ entryPoints: [here(entry)], ...options })).outputFiles[0].contents;
 }
 
@@ -41,3 +44,4 @@ weigh('replica.wasm', replica, REPLICA_KB_MAX[library]);
 weigh('@rhizome/sdk', await bundled('../src/index.js'), JAVASCRIPT_KB_MAX);
 weigh('@rhizome/sdk/firestore', await bundled('../src/firestore/index.js'), FIRESTORE_KB_MAX);
 weigh('the storage worker', readFileSync(here('../wasm/rhizome_worker.js')), WORKER_KB_MAX);
+weigh('the export libraries', readFileSync(here('../wasm/rhizome_archive.js')), ARCHIVE_KB_MAX);
