@@ -37,19 +37,15 @@ export const inserted: string[] = (await list.refresh())[0].insert;
 export const marks: readonly Mark[] = (await account.text('note')).marks;
 export const index: string | undefined = (await db.collection('accounts').explain()).index;
 
-// Test doubles that have only the released members still compile.
-type ReleasedUser = 'emailVerified' | 'isAnonymous' | 'providerData' | 'getIdToken';
-type ReleasedAuth = 'authStateReady' | 'onAuthStateChanged' | 'setPersistence' | 'signOut';
-export async function doubles(
-  user: A.UserInfo & Pick<A.User, ReleasedUser>,
-  auth: Pick<A.Auth, 'app' | 'name' | ReleasedAuth>,
+export async function signedIn(
+  user: A.User,
   upload: S.UploadResult,
-): Promise<[A.Auth, A.Auth, 'signIn', S.UploadTaskSnapshot]> {
+): Promise<[A.Auth, 'signIn', S.UploadTaskSnapshot]> {
   const result: A.UserCredential = await A.signInAnonymously(A.getAuth());
   A.onAuthStateChanged(A.getAuth(), (current) => current?.metadata.creationTime);
   A.onAuthStateChanged(A.getAuth(), (current: A.User | null) => current?.uid);
   await A.getAuth().currentUser?.reload();
   A.getAdditionalUserInfo(await A.linkWithPopup(user, new A.GoogleAuthProvider()));
   const snapshot = { ...upload, bytesTransferred: 0, totalBytes: 0, state: 'running' as const };
-  return [{ ...auth, currentUser: user }, A.getAuth(), result.operationType, snapshot];
+  return [A.getAuth(), result.operationType, snapshot];
 }
