@@ -29,6 +29,7 @@ for (const release of releasesSince('250cd8e3')) {
   test(`calendars of ${release} return from the host backup`, async (t) => {
     const recording = await Recording.open(t, release, 'calendars');
     await recording.restoreHost();
+    recording.expectLostVoter();
     const pod = await recording.restore('recovery', '--peer', (await recording.start(HOST)).listen);
     await eventually(() => documents(pod, ...FAMILY), recording.expected.calendars.shared);
     const logins = await addLogins(pod);

@@ -23,7 +23,7 @@ for (const release of releasesSince('250cd8e3')) {
     const host = await assertHost(recording);
     await home.start();
     await untilOk('the pod has synced', () => home.run('social', 'sync'));
-    assertCompleted(await readStored(recording, home), stored);
+    (release === '250cd8e3' ? assertCompleted : assert.deepEqual)(await readStored(recording, home), stored);
     assertContains(await readHosted(token), corrected(hosted));
     await assertPosts(recording, home, host, followers);
   });

@@ -48,14 +48,15 @@ for (const release of releasesSince('250cd8e3')) {
     // An empty host refuses at once, so the restore does not wait for timeouts.
     rmSync(recording.path(HOST), { recursive: true });
     await recording.start(HOST);
+    recording.expectLostVoter();
     const pod = await recording.restore('pin', recording.path('dated'), '--offline');
     await untilOk('the space continues', () => pod.run('space', 'reform', 'Family', '--anyway', '--yes'));
     await assertJoins(recording, pod);
   });
 
   check('evicted', 'evicted files are fetched, and neither they nor expired ones count as lost', async (recording) => {
-    // Unpacking counts as a change of mode, so private directories would get new versions.
-    for (const name of ['work', 'archive']) chmodSync(recording.path('Papers', name), 0o755);
+    // 250cd8e3 did not record modes. Unpacking counts as a change, so private directories would get new versions.
+    if (release === '250cd8e3') for (const name of ['work', 'archive']) chmodSync(recording.path('Papers', name), 0o755);
     const [{ expected }, home] = [recording, await recording.start('home')];
     await home.run('folder', 'wait');
     assert.deepEqual(recording.tree('Papers'), expected.disk);

@@ -26,6 +26,10 @@ for (const release of releasesSince('250cd8e3')) {
   test(`an account of ${release} opens offline, sends its changes, and accepts its words and passkey`, { skip: skip || noPod }, (t) => checkAccount(t, release));
 }
 
+for (const release of releasesSince('aaf5e505')) {
+  test(`pruned storage of ${release} opens from its checkpoints, twice, and accepts writes`, { skip }, (t) => checkPruned(t, release));
+}
+
 async function tabWith(browser, recorded) {
   const page = await browser.tab();
   await page.evaluate(async (all) => (await import('/test/compat/storage.js')).restore(all), recorded);
@@ -51,6 +55,18 @@ async function checkIdentity(t, release) {
       damaged: false,
     });
   }
+}
+
+async function checkPruned(t, release) {
+  // The space dials its host, which is not recorded.
+  await lockPorts(HOST_PORT);
+  const page = await tabWith(await Browser.start(t), databases(release, 'indexeddb-pruned.json.gz'));
+  const own = [['own', 'second', 'seat 14']];
+  const shared = [['plan', 'Rome', undefined], ['sent', 'confirmed', 'seat 12']];
+  const written = ['written', 'later', undefined];
+  assert.deepEqual(await page.evaluate(readAndWrite), [own, shared].map((notes) => ({ notes, damaged: false })));
+  // This open uses the index that the first one saved.
+  assert.deepEqual(await page.evaluate(readAndWrite), [own, shared].map((notes) => ({ notes: [...notes, written], damaged: false })));
 }
 
 async function stoppedHost(t, archive) {
@@ -102,6 +118,19 @@ async function readSpace() {
   const notes = await Promise.all((await space.connect('org.example.test').collection('notes').get()).map(read));
   const { settled, damaged } = await space.status();
   return { members: (await space.info()).members.map(({ name }) => name), notes, settled, damaged };
+}
+
+/** Runs in the page. */
+async function readAndWrite() {
+  const [rhizome, found] = [await globalThis.sdk.Rhizome.open('test'), []];
+  for (const replica of [rhizome, await rhizome.spaces.open('Trip')]) {
+    const db = replica.connect('org.example.test');
+    const read = async ({ id, data: { body, file } }) => [id, body, file && (await (await replica.downloadAttachment(file)).text())];
+    found.push({ notes: await Promise.all((await db.collection('notes').get()).map(read)), damaged: (await replica.status()).damaged });
+    await db.doc('notes/written').set({ body: 'later' });
+  }
+  await rhizome.close();
+  return found;
 }
 
 /** Runs in the page. */

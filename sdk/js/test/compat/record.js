@@ -1,6 +1,7 @@
 // Records the storage of a released package; see tests/spec/compat/README.md.
 // Usage: node record.js PACKAGE_DIR OUT_DIR. Recordings that exist are never replaced.
 
+import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -100,16 +101,51 @@ record('indexeddb.json.gz', async (t) => {
   return gzipSync(JSON.stringify(databases));
 });
 
+/** Returns a host, and the pod of Ana, whose space it hosts. */
+async function hostedSpace(t) {
+  const [host, ana] = [await NativePod.empty(t, HOST), await NativePod.empty(t, ['--listen', '127.0.0.1:24636'])];
+  await ana.ask('identity.create', { name: 'Ana', device_name: 'laptop', kind: 'laptop' });
+  await ana.addHost(host);
+  await ana.ask('space.create', { name: 'Trip' });
+  return [host, ana];
+}
+
+record('indexeddb-pruned.json.gz', async (t) => {
+  const [, ana] = await hostedSpace(t);
+  for (const body of ['Paris', 'Rome']) await ana.ask('data.set', { ...PLAN, fields: { body }, wait: 'committed' });
+  await ana.ask('snapshot.create', { space: 'Trip' });
+  await eventually(async () => (await ana.ask('snapshot.prune', { space: 'Trip', forget: true })).released, true);
+  const page = await recordingTab(t);
+  await page.evaluate(async ({ link }) => {
+    const rhizome = await globalThis.sdk.Rhizome.open('test');
+    // The space starts from Ana's checkpoint.
+    const space = await rhizome.spaces.join(link, { memberName: 'Cleo' });
+    await space.connect('org.example.test').doc('notes/sent').set({ body: 'confirmed', file: await space.uploadAttachment(new Blob(['seat 12'])) });
+    Object.assign(globalThis, { rhizome, space });
+  }, await ana.ask('space.invite', { space: 'Trip' }));
+  await eventually(() => page.evaluate('space.status().then((it) => it.settled && it.current)'), true);
+  const history = await page.evaluate("space.connect('org.example.test').doc('notes/plan').history()");
+  assert.ok(history.length < 2, 'the browser has no history from before the checkpoint');
+  const databases = await page.evaluate(async () => {
+    const { rhizome, dump } = globalThis;
+    const note = rhizome.connect('org.example.test').doc('notes/own');
+    await note.set({ body: 'first', file: await rhizome.uploadAttachment(new Blob(['seat 14'])) });
+    await note.update({ body: 'second' });
+    // An index that is saved directly after pruning has its own header.
+    await rhizome.forgetHistory();
+    await rhizome.close();
+    return dump();
+  });
+  return gzipSync(JSON.stringify(databases));
+});
+
 async function saveHost(host, name) {
   await host.stop();
   execFileSync('tar', ['-czf', join(out, name), '--exclude=./run', '--exclude=./apps.json', '--exclude=*.log', '.'], { cwd: host.folder });
 }
 
 record('indexeddb-space.json.gz', async (t) => {
-  const [host, ana] = [await NativePod.empty(t, HOST), await NativePod.empty(t, ['--listen', '127.0.0.1:24636'])];
-  await ana.ask('identity.create', { name: 'Ana', device_name: 'laptop', kind: 'laptop' });
-  await ana.addHost(host);
-  await ana.ask('space.create', { name: 'Trip' });
+  const [host, ana] = await hostedSpace(t);
   await ana.ask('data.set', { ...PLAN, fields: { body: 'Rome' }, wait: 'committed' });
   const page = await recordingTab(t);
   await page.evaluate(async ({ link }) => {

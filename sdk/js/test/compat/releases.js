@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
-export const RELEASES = ['d6b3d5f5', '30379e53', '250cd8e3'];
+export const RELEASES = ['d6b3d5f5', '30379e53', '250cd8e3', 'aaf5e505'];
 
 /** The release `first` and all later ones. */
 export const releasesSince = (first) => RELEASES.slice(RELEASES.indexOf(first));

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { lockPorts } from '../../../../sdk/js/test/compat/releases.js';
-import { Pod, ROOT, folderWith } from '../../../console/test/pod.js';
+import { PROGRAM, Pod, ROOT, folderWith } from '../../../console/test/pod.js';
 import { freePort } from '../../../console/test/ports.js';
 
 /** The name of the host in each recording. */
@@ -22,6 +22,7 @@ export class Recording {
   #root;
   #ports;
   #pods = new Map();
+  #command;
 
   /** An empty one. `ports` has the UDP port of each pod that will be saved. */
   static async create(t, ports) {
@@ -73,6 +74,11 @@ export class Recording {
     return pod;
   }
 
+  /** Pods that start from now on wait only briefly for a space's voter, which will not respond. */
+  expectLostVoter() {
+    this.#command = ['env', 'RHIZOME_TIMING=lost_voter_ms=2000', PROGRAM];
+  }
+
   /** Starts Ana's pod `home` as a new tenant of `host`. */
   async startTenant(host) {
     const home = await this.start('home');
@@ -89,16 +95,17 @@ export class Recording {
   }
 
   /** Replaces the stopped host's folder with its recorded backup. */
-  async restoreHost() {
+  async restoreHost(backup = 'host-backup') {
     rmSync(this.path(HOST), { recursive: true });
-    await this.#pod(HOST).run('admin', 'backup', 'restore', this.path('host-backup'));
+    await this.#pod(HOST).run('admin', 'backup', 'restore', this.path(backup));
   }
 
   /** Backs the host up, stops the pods, and saves everything in the new folder `out`. */
-  async save(out, expected) {
+  async save(out, expected, { hasHostBackup = true, whenStopped } = {}) {
     const { words } = await this.#pods.get('home').run('recovery', 'kit');
-    await this.#pods.get(HOST).run('admin', 'backup', 'create', '--to', this.path('host-backup'));
+    if (hasHostBackup) await this.#pods.get(HOST).run('admin', 'backup', 'create', '--to', this.path('host-backup'));
     for (const pod of [...this.#pods.values()].reverse()) await pod.stop();
+    await whenStopped?.();
     mkdirSync(out);
     writeFileSync(join(out, 'words.txt'), `${words}\n`);
     writeFileSync(join(out, 'expected.json'), `${JSON.stringify({ root: this.#root, ports: this.#ports, ...expected }, null, 1)}\n`);
@@ -107,7 +114,7 @@ export class Recording {
   }
 
   #pod(name) {
-    return Object.assign(new Pod(), { name, dir: this.path(name), flags: [], home: this.#root });
+    return Object.assign(new Pod(), { name, dir: this.path(name), flags: [], command: this.#command, home: this.#root });
   }
 }
 
