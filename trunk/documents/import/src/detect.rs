@@ -143,7 +143,7 @@ pub(crate) fn format_of(source: &dyn Source, path: &str) -> Option<Importer> {
 
 pub(crate) fn head(source: &dyn Source, path: &str) -> Option<String> {
     let (file, mut head) = (Input { source, path: path.to_owned(), encoding: None }, Vec::new());
-    file.stream().ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
+    file.transcoded().ok()?.take(HEAD_BYTES).read_to_end(&mut head).ok()?;
     Some(String::from_utf8_lossy(&head).trim_start().to_owned())
 }
 

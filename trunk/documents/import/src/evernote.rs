@@ -17,7 +17,7 @@ use crate::markdown::{NOTE_BYTES_MAX, link_target, with_front_matter};
 use crate::names::{disk_name, field_name};
 use crate::path::stem;
 use crate::records::{Input, RECORD_BYTES_MAX, Record, Records, until_error};
-use crate::text::{base64, decode_owned};
+use crate::text::{base64, decode_owned, within_stream};
 use crate::time;
 pub(crate) use links::Titles;
 use xml::Element;
@@ -34,7 +34,7 @@ pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
 }
 
 fn document(origin: &mut Origin<'_>, path: &str, raw: Vec<u8>) -> Result<Draft, ItemError> {
-    let decoded = decode_owned(raw, origin.encoding)?;
+    let decoded = decode_owned(raw, within_stream(origin.encoding))?;
     let note = xml::parse(&decoded.text)?;
     drop(decoded.text);
     if note.get("content").is_some_and(|content| content.len() as u64 > NOTE_BYTES_MAX) {

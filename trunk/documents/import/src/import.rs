@@ -57,7 +57,7 @@ pub struct Import<'s> {
     pub(crate) options: Options,
     pub(crate) library: Library,
     pub(crate) source: &'s dyn Source,
-    encoding: Option<&'static Encoding>,
+    pub(crate) encoding: Option<&'static Encoding>,
     table: Option<Table>,
     cursor: Option<RecordCursor<'s>>,
 }
@@ -176,6 +176,15 @@ impl<'s> Import<'s> {
         Ok(self.table.insert(table))
     }
 
+    /// Reads files in `encoding` from now on, and returns the previous one.
+    pub(crate) fn replace_encoding(
+        &mut self,
+        encoding: Option<&'static Encoding>,
+    ) -> Option<&'static Encoding> {
+        (self.table, self.cursor) = (None, None);
+        std::mem::replace(&mut self.encoding, encoding)
+    }
+
     pub(crate) fn origin(&mut self) -> Origin<'_> {
         Origin {
             source: self.source,
@@ -192,7 +201,7 @@ fn names(draft: &Draft, item: &PlannedItem) -> bool {
 }
 
 /// How an earlier release identified an item. Matching on it prevents duplicates after an upgrade.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Eq, PartialEq)]
 pub(crate) struct Former {
     /// Its original id, if that differs.
     pub(crate) name: Option<String>,

@@ -417,6 +417,16 @@ pub enum LossKind {
     },
 }
 
+impl LossKind {
+    /// The encoding that was guessed, or that did not fit.
+    pub(crate) const fn encoding(&self) -> Option<&'static str> {
+        match self {
+            Self::Encoding { encoding } | Self::Replaced { encoding } => Some(encoding),
+            _ => None,
+        }
+    }
+}
+
 impl Serialize for LossKind {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)
@@ -441,8 +451,8 @@ pub enum ItemError {
         #[from]
         source: Refusal,
     },
-    /// The bytes are no text.
-    #[error("not text: looks like a binary file")]
+    /// The text has NUL characters.
+    #[error("not text: binary, or UTF-16 without a byte order mark")]
     Binary,
     /// The JSON does not parse.
     #[error("not valid JSON")]

@@ -39,6 +39,7 @@ mod markdown;
 mod mastodon;
 mod mbox;
 mod media;
+mod misread;
 mod names;
 mod notion;
 mod options;
@@ -85,6 +86,7 @@ pub use layout::{Column, Layout};
 pub use markdown::{
     Embeds, NOTE_BYTES_MAX, VaultFiles, note_fields, note_name, note_path, note_text,
 };
+pub use mbox::MailKey;
 pub use names::{disk_name, disk_path};
 pub use options::{ATTACHMENT_BYTES_MAX, ColumnType, DateOrder, Options};
 pub use plan::{ITEMS_MAX, Plan, PlanError, Progress, Sample, Totals, eta_ms};

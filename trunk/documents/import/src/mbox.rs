@@ -2,12 +2,12 @@
 
 mod headers;
 mod id;
+mod key;
 mod parts;
-mod words;
 
 use std::io::BufRead;
 
-use mail_parser::{Message, MessageParser};
+use mail_parser::{Message, MessageParser, MessageRef};
 
 use crate::field::{Field, content_hash};
 use crate::import::{Draft, Former, Origin};
@@ -16,6 +16,9 @@ use crate::item::ItemError;
 use crate::maildir;
 use crate::path::extension;
 use crate::records::{Input, RECORD_BYTES_MAX, Record, Records, read_chunk, until_error};
+use crate::revision::Revision;
+pub use key::MailKey;
+pub(crate) use key::RULES;
 use parts::Parts;
 
 pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
@@ -76,7 +79,7 @@ impl Splitter<'_> {
                 raw.extend(ends_line.then_some(b'\n'));
             }
         }
-        Ok((!raw.is_empty()).then(|| (String::from_utf8_lossy(&envelope).into_owned(), raw)))
+        Ok((!raw.is_empty()).then(|| (String::from_utf8_lossy_owned(envelope), raw)))
     }
 }
 
@@ -102,10 +105,9 @@ fn is_separator(line: &[u8]) -> bool {
 }
 
 fn parse(raw: &[u8]) -> Result<Message<'_>, ItemError> {
-    let is_mail = |mail: &Message<'_>| mail.headers().iter().any(|header| !header.name.is_other());
     MessageParser::default()
         .parse(raw)
-        .filter(is_mail)
+        .filter(|mail| mail.headers().has_known())
         .ok_or_else(|| ItemError::invalid("not a mail message: no headers"))
 }
 
@@ -115,21 +117,24 @@ fn message(
     envelope: &str,
     raw: &[u8],
 ) -> Result<Draft, ItemError> {
-    let mail = parse(raw)?;
-    let is_deleted = headers::is_deleted(&headers::unfolded(&mail)) || maildir::is_trashed(path);
-    let (id, released) = id::identify(origin, &mail, is_deleted)?;
-    let read = |repairs| {
-        let parts = Parts::new(origin, &mail, !envelope.is_empty(), repairs);
-        (document(origin, (path, &id), envelope, &mail, &parts), parts.has_joined_words())
-    };
-    let (mut draft, has_joined_words) = read(true);
-    (draft.is_deleted, draft.revision) = (is_deleted, Some(Box::default()));
+    let parsed = parse(raw)?;
+    let mail = parsed.root();
+    let is_deleted = headers::is_deleted(&headers::unfolded(mail)) || maildir::is_trashed(path);
+    let (id, released) = id::identify(origin, mail, is_deleted)?;
+    let read = |all_addresses| document(origin, (path, &id), envelope, mail, all_addresses);
+    let mut draft = read(true);
+    let key = MailKey::of(|name| draft.fields.get(name)?.as_text());
+    let is_doubtful = draft.losses.iter().any(|loss| loss.encoding().is_some());
+    let is_legacy = is_doubtful || origin.encoding.is_some() || std::str::from_utf8(raw).is_err();
+    let key = if is_legacy { key } else { key.map(MailKey::strict) };
+    draft.revision = Some(Box::new(Revision { mail: key, ..Revision::default() }));
+    draft.is_deleted = is_deleted;
     if is_deleted {
         let hash = content_hash(&released.collection, &released.fields);
         draft.former = Some(Box::new(Former { name: None, hash }));
         draft.set("deleted", Field::Bool(true));
-    } else if has_joined_words || headers::repeats_addresses(&mail) {
-        draft.corrects(&read(false).0);
+    } else if headers::repeats_addresses(mail) {
+        draft.corrects(&read(false));
     }
     Ok(draft)
 }
@@ -138,22 +143,20 @@ fn document(
     origin: &Origin<'_>,
     (path, id): (&str, &str),
     envelope: &str,
-    mail: &Message<'_>,
-    parts: &Parts<'_>,
+    mail: MessageRef<'_>,
+    all_addresses: bool,
 ) -> Draft {
     let mut draft = Draft::record(Importer::Mbox, path, id);
+    let parts = Parts::new(origin, mail, !envelope.is_empty());
     let transcoded = parts.transcoded_headers(mail.root_part(), &mut draft);
-    let joined = parts.joined_headers(mail.root_part(), transcoded.as_deref());
-    let [transcoded, joined] = [&transcoded, &joined]
-        .map(|text| text.as_ref().and_then(|it| MessageParser::new().parse_headers(it)));
-    let written = transcoded.as_ref().unwrap_or(mail);
-    let (lines, repaired) = (headers::unfolded(written), joined.as_ref().unwrap_or(written));
-    headers::add_fields(repaired, &lines, &mut draft);
-    if parts.repairs() {
-        headers::add_repeated_addresses(repaired, &mut draft);
+    let transcoded = transcoded.as_ref().and_then(|it| MessageParser::new().parse_headers(it));
+    let written = transcoded.as_ref().map_or(mail, Message::root);
+    let lines = headers::unfolded(written);
+    headers::add_fields(written, &lines, &mut draft);
+    if all_addresses {
+        headers::add_repeated_addresses(written, &mut draft);
     }
-    let joined_lines = joined.as_ref().map(headers::unfolded);
-    draft.texts("tags", headers::labels(joined_lines.as_ref().unwrap_or(&lines)));
+    draft.texts("tags", headers::labels(&lines));
     let date = headers::date(mail, &lines, envelope, origin.options.date_order, &mut draft.losses);
     draft.times(date, None);
     parts.add_fields(&mut draft);

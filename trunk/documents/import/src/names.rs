@@ -87,8 +87,7 @@ pub fn disk_path(path: &str) -> String {
 
 /// The longest beginning of `text` that has at most `bytes_max` bytes.
 pub(crate) fn cut(text: &str, bytes_max: usize) -> &str {
-    let end = (0..=bytes_max.min(text.len())).rev().find(|end| text.is_char_boundary(*end));
-    text.get(..end.unwrap_or(0)).unwrap_or("")
+    &text[..text.floor_char_boundary(bytes_max)]
 }
 
 #[cfg(test)]

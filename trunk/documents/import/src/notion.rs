@@ -12,7 +12,7 @@ use crate::library::Library;
 use crate::markdown::{self, NOTE_BYTES_MAX, link_target, with_front_matter};
 use crate::names::field_name;
 use crate::path::{extension, file_name, percent_decode, stem};
-use crate::text::{decode, unix_lines};
+use crate::text::{decode_owned, unix_lines};
 
 pub(crate) use rows::Database;
 
@@ -61,7 +61,7 @@ fn read_page(
     let (mut properties, mut losses) = (Fields::new(), Vec::new());
     let mut body = format!("# {}\n", file_name(base(path)).trim_end_matches(id).trim());
     if extension(path) != "csv" {
-        let decoded = decode(&origin.source.read(path, NOTE_BYTES_MAX)?, origin.encoding)?;
+        let decoded = decode_owned(origin.source.read(path, NOTE_BYTES_MAX)?, origin.encoding)?;
         losses.extend(decoded.loss);
         body = unix_lines(&decoded.text);
         if extension(path) == "html" {

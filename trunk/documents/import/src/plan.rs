@@ -262,8 +262,8 @@ fn judge(
 ) -> Action {
     if item.is_deleted {
         // An earlier release imported such copies, and those documents get marked.
-        let hashes = [Some(item.content_hash), item.former.as_ref().map(|former| former.hash)];
-        if earlier.items.get(name).is_none_or(|known| !hashes.contains(&Some(known.content_hash))) {
+        if earlier.items.get(name).is_none_or(|it| !item.hashes().any(|own| own == it.content_hash))
+        {
             return Action::Skip(SkipReason::Unsupported("message is marked as deleted"));
         }
     }
@@ -277,7 +277,7 @@ fn judge(
     // An export states the calendar name that the first import took from the path.
     let unnamed =
         event.and_then(|(own, it)| own.unnamed_hash.filter(|_| own.calendar == it.calendar));
-    let was_misread = item.former.as_ref().is_some_and(|it| it.hash == known.content_hash);
+    let was_misread = item.formers.iter().any(|it| it.hash == known.content_hash);
     if known.content_hash == item.content_hash || unnamed == Some(known.content_hash) {
         let gains_calendar = stored.is_some_and(|it| it.calendar.is_none())
             && series.calendar(own, stored).is_some();

@@ -10,7 +10,7 @@ use crate::import::{Draft, Origin};
 use crate::importer::Importer;
 use crate::item::ItemError;
 use crate::source::Source;
-use crate::text::{Decoded, decode_owned, utf_16_by_zeros};
+use crate::text::{Decoded, decode_owned, is_utf_16};
 use crate::{bookmarks, calendar, contacts, evernote, json, mastodon, mbox, roam, twitter};
 
 /// Size limit of a file that is held in memory. Mailboxes and ENEX files are streamed instead.
@@ -87,13 +87,20 @@ impl<'s> Input<'s> {
         decode_owned(self.source.read(&self.path, FILE_BYTES_MAX)?, self.encoding)
     }
 
-    /// The file as a stream without a byte order mark. UTF-16 is transcoded to UTF-8.
+    /// As [`Self::transcoded`], for a format that starts with ASCII text.
     pub(crate) fn stream(&self) -> Result<Box<dyn BufRead + 's>, ItemError> {
-        let (mut reader, mut head) = (self.source.reader(&self.path)?, Vec::new());
-        reader.by_ref().take(CHUNK_BYTES).read_to_end(&mut head)?;
+        let mut reader = self.transcoded()?;
+        let is_binary = reader.fill_buf()?.iter().take(2).any(|byte| *byte == 0);
+        if is_binary { Err(ItemError::Binary) } else { Ok(reader) }
+    }
+
+    /// The file as a stream without a byte order mark. Marked or stated UTF-16 becomes UTF-8; other
+    /// bytes pass through, and are decoded record by record.
+    pub(crate) fn transcoded(&self) -> Result<Box<dyn BufRead + 's>, ItemError> {
         let mut builder = DecodeReaderBytesBuilder::new();
-        builder.encoding(utf_16_by_zeros(&head)).utf8_passthru(true).strip_bom(true);
-        let (mut decoded, mut head) = (builder.build(Cursor::new(head).chain(reader)), Vec::new());
+        builder.encoding(self.encoding.filter(|it| is_utf_16(it))).bom_override(true);
+        builder.utf8_passthru(true).strip_bom(true);
+        let (mut decoded, mut head) = (builder.build(self.source.reader(&self.path)?), Vec::new());
         // The decoder's first read returns only three bytes, too few for callers that peek.
         decoded.by_ref().take(CHUNK_BYTES).read_to_end(&mut head)?;
         Ok(Box::new(Cursor::new(head).chain(BufReader::new(decoded))))

@@ -6,6 +6,7 @@ use crate::calendar::Component;
 use crate::contacts::{UNIQUE_ID_BYTES_MIN, vcard_text};
 use crate::field::{ContentHash, Field, Fields, short_hash};
 use crate::item::SkipReason;
+use crate::mbox::MailKey;
 
 /// Fields that a partial copy of an event lacks.
 const DETAILS: [&str; 8] =
@@ -14,12 +15,14 @@ const DETAILS: [&str; 8] =
 /// The bits of `title` and `start`.
 const ESSENTIAL: u8 = 0b11;
 
-/// The contacts and events in the collections that an import writes to.
+/// The contacts, events and mail in the collections that an import writes to.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Existing {
     /// Imported events, by their names in [`crate::Earlier::items`].
     pub events: BTreeMap<String, Revision>,
+    /// Imported mail, by the same names.
+    pub mail: BTreeMap<String, MailKey>,
     /// Events whose UID did not come from an import.
     pub other_events: Vec<Revision>,
     /// The UIDs of contacts that did not come from an import.
@@ -79,6 +82,7 @@ pub struct Revision {
     pub(crate) details: u8,
     pub(crate) attendees: usize,
     pub(crate) is_cancelled: bool,
+    pub(crate) mail: Option<MailKey>,
 }
 
 impl Revision {

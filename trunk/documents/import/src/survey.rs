@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
+use encoding_rs::Encoding;
+
 use crate::csv_table::{self, split_sheet};
 use crate::detect::{ARCHIVES, candidates, detect_in, format_of};
 use crate::earlier::{Columns, Common, Earlier, Place, continues};
@@ -11,8 +13,10 @@ use crate::import::{Draft, Former, Import};
 use crate::importer::Importer;
 use crate::item::{Action, ItemError, Loss, SkipReason};
 use crate::layout::Column;
+use crate::misread;
 use crate::path::{extension, file_name, hidden_part};
 use crate::plan::{ITEMS_MAX, PlanError, Progress};
+use crate::records::FILE_BYTES_MAX;
 use crate::revision::{Existing, Revision};
 use crate::source::Refusal;
 use crate::takeout::FileFolders;
@@ -59,7 +63,8 @@ pub(crate) struct Item {
     pub(crate) twin: Option<String>,
     pub(crate) has_weak_id: bool,
     pub(crate) is_deleted: bool,
-    pub(crate) former: Option<Box<Former>>,
+    /// What earlier imports may have made of it.
+    pub(crate) formers: Vec<Former>,
     pub(crate) replaces: Vec<String>,
     pub(crate) revision: Option<Box<Revision>>,
     pub(crate) format: Importer,
@@ -67,6 +72,13 @@ pub(crate) struct Item {
     pub(crate) changed_ms: Option<i64>,
     pub(crate) attachments: u64,
     pub(crate) attachment_bytes: u64,
+}
+
+impl Item {
+    /// Its content hash, then its former ones.
+    pub(crate) fn hashes(&self) -> impl Iterator<Item = ContentHash> {
+        [self.content_hash].into_iter().chain(self.formers.iter().map(|former| former.hash))
+    }
 }
 
 impl Found {
@@ -92,7 +104,7 @@ impl Survey {
             let name = names.get(&at).unwrap_or(&item.name);
             if let Some(known) = earlier.items.get(name) {
                 let before = earlier.bodies.get(name).unwrap_or(&known.content_hash);
-                let was_equal = item.former.as_ref().is_some_and(|former| former.hash == *before);
+                let was_equal = item.formers.iter().any(|former| former.hash == *before);
                 items.named += 1;
                 items.equal += usize::from(was_equal || known.content_hash == item.content_hash);
             } else if !item.replaces.is_empty() && item.replaces.iter().all(was_imported) {
@@ -132,6 +144,7 @@ impl Import<'_> {
             let bytes = self.library.entries[path].bytes;
             let bytes_done = surveyor.at.bytes_done + bytes;
             surveyor.format = *format;
+            let start = (surveyor.survey.found.len(), surveyor.survey.losses.len());
             match format {
                 Importer::Csv => surveyor.tables(self, path, bytes)?,
                 Importer::Markdown | Importer::Keep | Importer::Notion => {
@@ -140,6 +153,7 @@ impl Import<'_> {
                 }
                 _ => surveyor.records(self, path, bytes)?,
             }
+            surveyor.add_misreadings(self, path, start)?;
             surveyor.at.bytes_done = bytes_done;
             surveyor.word()?;
         }
@@ -234,6 +248,77 @@ impl Surveyor<'_> {
         Ok(())
     }
 
+    /// Adds the identities that the items of a legacy file have in other encodings. `start` is the
+    /// index of the file's first item and first loss.
+    fn add_misreadings(
+        &mut self,
+        import: &mut Import<'_>,
+        path: &str,
+        start: (usize, usize),
+    ) -> Result<(), PlanError> {
+        use Importer::{Bookmarks, Calendar, Contacts, Csv, Evernote, Json, Roam};
+        let guesses = self.survey.losses[start.1..].iter().filter_map(|it| it.1.what.encoding());
+        let used: BTreeSet<_> = guesses.chain(import.encoding.map(Encoding::name)).collect();
+        let has_text_ids =
+            matches!(self.format, Bookmarks | Calendar | Contacts | Csv | Evernote | Json | Roam);
+        // The items of a workbook have the paths of its sheets.
+        let is_text = self.survey.found.get(start.0).is_some_and(|found| found.path == path);
+        if used.is_empty() || !has_text_ids || !is_text {
+            return Ok(());
+        }
+        // ENEX files are streamed.
+        let bytes = (self.format != Evernote).then(|| import.source.read(path, FILE_BYTES_MAX));
+        let bytes = bytes.and_then(Result::ok).unwrap_or_default();
+        let encodings = misread::encodings(&bytes, &used, import.encoding.is_some());
+        drop(bytes);
+        for encoding in encodings {
+            let stated = import.replace_encoding(Some(encoding));
+            let rows = self.identities(import, path);
+            import.replace_encoding(stated);
+            // From the end, because a table's header can be detected differently.
+            let found = self.survey.found[start.0..].iter_mut().rev();
+            for (found, formers) in found.zip(rows?.into_iter().rev()) {
+                let What::Item(item) = &mut found.what else { continue };
+                for Former { name, hash } in formers {
+                    let former = Former { name: name.filter(|name| *name != item.name), hash };
+                    if hash != item.content_hash && !item.formers.contains(&former) {
+                        item.formers.push(former);
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The present and the former identity of each row or record of a file.
+    fn identities(
+        &mut self,
+        import: &mut Import<'_>,
+        path: &str,
+    ) -> Result<Vec<Vec<Former>>, PlanError> {
+        let mut rows = Vec::new();
+        for row in 0..ITEMS_MAX as u64 {
+            let draft = if self.format == Importer::Csv {
+                let Some(table) = import.table(path).ok().filter(|it| row < it.rows()) else {
+                    break;
+                };
+                table.draft(row)
+            } else {
+                let Ok(Some(record)) = import.record(self.format, path, row) else { break };
+                record.convert(&mut import.origin())
+            };
+            rows.push(draft.map_or(Vec::new(), |draft| {
+                let hash = content_hash(&draft.collection, &draft.fields);
+                let present = Former { name: Some(draft.original_id), hash };
+                [present].into_iter().chain(draft.former.map(|former| *former)).collect()
+            }));
+            if row % ROWS_PER_WORD == 0 {
+                self.word()?;
+            }
+        }
+        Ok(rows)
+    }
+
     fn outcome(
         &mut self,
         import: &Import<'_>,
@@ -257,7 +342,7 @@ impl Surveyor<'_> {
                     twin: draft.twin,
                     has_weak_id: draft.has_weak_id,
                     is_deleted: draft.is_deleted,
-                    former: draft.former,
+                    formers: draft.former.into_iter().map(|former| *former).collect(),
                     replaces: draft.replaces,
                     revision: draft.revision,
                     format: self.format,

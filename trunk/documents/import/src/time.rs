@@ -7,7 +7,10 @@ pub(crate) use informal::{DateError, from_epoch, parse_informal};
 pub(crate) use zones::zone_offset;
 
 use jiff::SignedDuration;
-use jiff::civil::{Date, DateTime};
+use jiff::civil::{Date, DateTime, Time};
+use jiff::fmt::strtime;
+use jiff::fmt::temporal::Pieces;
+use jiff::tz::Offset;
 
 const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
 
@@ -17,26 +20,14 @@ const SECOND: i64 = 1_000_000;
 /// Reads `2026-01-14`, `2026-01-14 09:30`, `2026-01-14T09:30:15.5Z` or with an offset such as
 /// `+02:00`. A time without an offset counts as UTC, because no file says where it was written.
 pub(crate) fn parse(text: &str) -> Option<i64> {
-    let text = text.trim();
-    let (date, rest) = text.split_at_checked(10)?;
-    let mut parts = date.split('-');
-    let year = digits(parts.next()?, 4)?;
-    let month = digits(parts.next()?, 2)?;
-    let day = digits(parts.next()?, 2)?;
-    if parts.next().is_some() {
-        return None;
-    }
-    let midnight = from_civil(year, month, day)?;
-    let Some(rest) = rest.strip_prefix(['T', 't', ' ']) else {
-        return rest.is_empty().then_some(midnight);
-    };
-    let rest = rest.trim_start();
-    let offset_at = rest.find(['Z', 'z', '+', '-']).unwrap_or(rest.len());
-    let (clock, offset) = rest.split_at_checked(offset_at)?;
-    let micros = midnight + clock_micros(clock.trim_end())? - offset_micros(offset)?;
-    // Documents have no other years, and some programs write the first moment for "none".
-    let end = from_civil(9_999, 12, 31)? + 86_400 * SECOND;
-    (from_civil(1, 1, 1)?..end).contains(&micros).then_some(micros)
+    // YAML allows a space before the offset.
+    let text = text.trim().replacen(" +", "+", 1).replacen(" -", "-", 1).replacen(" Z", "Z", 1);
+    // Digits without hyphens can be a Unix time, and a named zone would be ignored.
+    let is_plain = text.as_bytes().get(4) == Some(&b'-') && !text.contains('[');
+    let pieces = Pieces::parse(&text).ok().filter(|_| is_plain)?;
+    let local = pieces.date().to_datetime(pieces.time().unwrap_or_default());
+    let offset = pieces.to_numeric_offset().unwrap_or(Offset::UTC);
+    from_utc(local.checked_sub(offset.duration_since(Offset::UTC)).ok()?)
 }
 
 /// Microseconds of a calendar day's start, for years 1 to 9999.
@@ -61,52 +52,16 @@ pub(crate) fn written(micros: i64) -> String {
 }
 
 fn clock_micros(clock: &str) -> Option<i64> {
-    let mut parts = clock.split(':');
-    let hour = digits(parts.next()?, 2)?;
-    let minute = digits(parts.next()?, 2)?;
-    let (second, fraction) = match parts.next() {
-        None => (0, 0),
-        Some(seconds) => match seconds.split_once(['.', ',']) {
-            None => (digits(seconds, 2)?, 0),
-            Some((whole, fraction)) => (digits(whole, 2)?, fraction_micros(fraction)?),
-        },
-    };
-    let fits = hour < 24 && minute < 60 && second < 61 && parts.next().is_none();
-    fits.then_some((hour * 3_600 + minute * 60 + second) * SECOND + fraction)
+    clock.parse::<Time>().ok()?.duration_since(Time::midnight()).as_micros().try_into().ok()
 }
 
-fn fraction_micros(fraction: &str) -> Option<i64> {
-    if fraction.is_empty() || !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
-        return None;
-    }
-    let six: String = fraction.chars().chain("000000".chars()).take(6).collect();
-    six.parse().ok()
-}
-
+/// Reads `+02`, `+0200` or `+02:00`. No offset is UTC.
 fn offset_micros(offset: &str) -> Option<i64> {
-    if offset.is_empty() || offset.eq_ignore_ascii_case("z") {
+    if offset.is_empty() {
         return Some(0);
     }
-    let (sign, rest) = match offset.split_at_checked(1)? {
-        ("+", rest) => (1, rest),
-        ("-", rest) => (-1, rest),
-        _ => return None,
-    };
-    let plain: String = rest.chars().filter(|letter| *letter != ':').collect();
-    let (hours, minutes) = match plain.len() {
-        2 => (digits(&plain, 2)?, 0),
-        4 => {
-            let (hours, minutes) = plain.split_at_checked(2)?;
-            (digits(hours, 2)?, digits(minutes, 2)?)
-        }
-        _ => return None,
-    };
-    (hours < 24 && minutes < 60).then_some(sign * (hours * 3_600 + minutes * 60) * SECOND)
-}
-
-fn digits(text: &str, count: usize) -> Option<i64> {
-    let plain = text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit());
-    if plain { text.parse().ok() } else { None }
+    let format = if offset.len() == "+0200".len() { "%z" } else { "%:::z" };
+    Some(i64::from(strtime::parse(format, offset).ok()?.offset()?.seconds()) * SECOND)
 }
 
 #[cfg(test)]

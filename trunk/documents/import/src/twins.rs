@@ -6,7 +6,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::earlier::{Earlier, file_of};
 use crate::field::ContentHash;
+use crate::import::Former;
 use crate::item::Known;
+use crate::mbox;
 use crate::revision::Existing;
 use crate::survey::{Found, Item};
 
@@ -34,8 +36,8 @@ pub(crate) fn names(
 }
 
 /// Matches items that look new to earlier items that are otherwise unclaimed: by the name that
-/// an earlier release gave them; for events, by UID and occurrence; or, for rows, by content, which
-/// does not depend on column order.
+/// an earlier release gave them; for events, by UID and occurrence; for mail, by its key; or, for
+/// rows, by content, which does not depend on column order.
 fn adopt(
     found: &[Found],
     earlier: &Earlier,
@@ -60,30 +62,57 @@ fn adopt(
             let names = by_event.get(&revision.key()?).filter(|names| names.len() == 1);
             names?.iter().copied().find(in_calendar)
         };
-        let name = former_name(item, &free, earlier).or_else(same_event);
+        let by_former = item.formers.iter().find_map(|it| former_name(item, it, &free, earlier));
+        let name = by_former.or_else(same_event);
         let name = name.filter(|name| free.remove(name));
         names.extend(name.map(|name| (*at, name.clone())));
         name.is_none()
     });
+    adopt_mail(&mut new, &mut free, existing, names);
     let mut by_content = BTreeMap::<_, Vec<&String>>::new();
     for name in free {
         by_content.entry((file_of(name), earlier.items[name].content_hash)).or_default().push(name);
     }
     for (at, item) in new.into_iter().filter(|(_, item)| item.format.is_tabular()) {
-        let mut hashes =
-            [item.content_hash].into_iter().chain(item.former.as_ref().map(|it| it.hash));
+        let mut hashes = item.hashes();
         let name = hashes.find_map(|hash| by_content.get_mut(&(file_of(&item.name), hash))?.pop());
         names.extend(name.map(|name| (at, name.clone())));
+    }
+}
+
+/// Matches messages by each rule of their [`mbox::MailKey`] in turn.
+fn adopt_mail(
+    new: &mut Vec<(usize, &Item)>,
+    free: &mut BTreeSet<&String>,
+    existing: &Existing,
+    names: &mut BTreeMap<usize, String>,
+) {
+    // A deleted copy must not take the document of one that was moved to another folder.
+    new.sort_by_key(|(_, item)| item.is_deleted);
+    for rule in 0..mbox::RULES {
+        let mut stored = BTreeMap::<_, Vec<&String>>::new();
+        for (name, key) in existing.mail.iter().rev().filter(|(name, _)| free.contains(name)) {
+            stored.entry(key.0[rule].as_ref()).or_default().push(name);
+        }
+        new.retain(|(at, item)| {
+            let key = item.revision.as_ref().and_then(|it| it.mail.as_ref()?.0[rule].as_ref());
+            let Some(name) = key.and_then(|key| stored.get_mut(&Some(key))?.pop()) else {
+                return true;
+            };
+            free.remove(name);
+            names.insert(*at, name.clone());
+            false
+        });
     }
 }
 
 /// The unclaimed name that an earlier release gave to `item`.
 fn former_name<'a>(
     item: &Item,
+    former: &Former,
     free: &BTreeSet<&'a String>,
     earlier: &Earlier,
 ) -> Option<&'a String> {
-    let former = item.former.as_ref()?;
     let id = former.name.as_ref()?;
     let file = item.twin.as_ref().and_then(|twin| twin.strip_prefix(&item.name));
     let in_file = file.filter(|file| file.starts_with('/')).map(|file| format!("{id}{file}."));
@@ -223,7 +252,7 @@ mod tests {
                 changed_ms: None,
                 has_weak_id: false,
                 is_deleted: false,
-                former: None,
+                formers: Vec::new(),
                 replaces: Vec::new(),
                 revision: None,
                 format: crate::Importer::Keep,

@@ -130,7 +130,7 @@ impl<R: Read + Seek> ZipSource<R> {
         let stated = label.and_then(|label| Encoding::for_label(label.as_bytes()));
         let mut opened = ZipSource {
             file,
-            names: stated.or_else(|| metadata::name_encoding(&mut archive)),
+            names: stated.or_else(|| metadata::name_encoding(&archive)),
             guessed: None,
             archive: Mutex::new(archive),
             listed: Vec::new(),

@@ -1,4 +1,4 @@
-//! The stored contacts and events that an import must not duplicate or replace with older copies.
+//! The stored contacts, events and mail that an import must not duplicate or make older.
 
 use super::ledger::{self, Ledger};
 use super::{Job, importer, outline};
@@ -11,6 +11,7 @@ use rhizome_request::walk::Walk;
 pub fn read(job: &Job, ledger: &Ledger) -> Result<Existing, ApiError> {
     let mut existing = Existing::default();
     existing.events = ledger.events(job.collection.as_deref());
+    existing.mail = ledger.mail(job.collection.as_deref());
     let formats = [Importer::Contacts, Importer::Calendar];
     for format in formats.into_iter().filter(|it| importer(job.kind).includes(*it)) {
         let collection = rhizome_request::collection(&job.collection_of(&format.collection("")))?;

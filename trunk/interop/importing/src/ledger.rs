@@ -5,8 +5,8 @@ use rhizome_api::ApiError;
 use rhizome_api::import::{Batch as ApiBatch, ImportKind};
 use rhizome_home::clock;
 use rhizome_import::{
-    Columns, ContentHash, DocumentId, Earlier, Importer, Known, Provenance, Revision, body_hash,
-    stored_value,
+    Columns, ContentHash, DocumentId, Earlier, Importer, Known, MailKey, Provenance, Revision,
+    body_hash, stored_value,
 };
 use rhizome_node::Identity;
 use rhizome_node::identity::facts::Facts;
@@ -259,6 +259,8 @@ struct Entry {
     body: Option<ContentHash>,
     /// For [`Ledger::events`].
     event: Option<Box<Revision>>,
+    /// For [`Ledger::mail`].
+    mail: Option<MailKey>,
     /// That of its batch.
     rank: u64,
     document: DocPath,
@@ -345,8 +347,9 @@ impl Ledger {
         let body = text(&now, "body").filter(|_| format == Importer::Markdown).map(body_hash);
         let event =
             (format == Importer::Calendar).then(|| Box::new(Revision::of_event(&outline(&now))));
-        let entry =
-            Entry { name, known, body, event, rank: batch.rank, document, fingerprint, is_usual };
+        let mail = (format == Importer::Mbox).then(|| MailKey::of(|it| text(&now, it))).flatten();
+        let rank = batch.rank;
+        let entry = Entry { name, known, body, event, mail, rank, document, fingerprint, is_usual };
         if format.is_tabular() {
             self.columns.add(&entry.name, now.keys().map(String::as_str));
         }
@@ -379,6 +382,13 @@ impl Ledger {
         let last =
             self.known.values().filter_map(|all| all.iter().rfind(|it| it.is_in(collection)));
         last.filter_map(|entry| Some((entry.name.clone(), *entry.event.clone()?))).collect()
+    }
+
+    /// The keys of the mail among [`Self::earlier`].
+    pub fn mail(&self, collection: Option<&str>) -> BTreeMap<String, MailKey> {
+        let last =
+            self.known.values().filter_map(|all| all.iter().rfind(|it| it.is_in(collection)));
+        last.filter_map(|entry| Some((entry.name.clone(), entry.mail.clone()?))).collect()
     }
 
     /// Whether an import wrote this document.

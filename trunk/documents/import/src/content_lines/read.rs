@@ -10,7 +10,7 @@ use super::{Line, old_card};
 use crate::item::{ItemError, LossKind};
 use crate::names::cut;
 use crate::records::{FILE_BYTES_MAX, Input};
-use crate::text::{decode, guess_non_latin, unix_lines, utf_16_by_zeros};
+use crate::text::{decode, guess, is_utf_16, unix_lines, within_stream};
 
 /// Line limit of one card or event.
 const LINES_MAX: usize = 100_000;
@@ -43,15 +43,19 @@ impl Lines {
 
     pub(crate) fn open(file: &Input<'_>) -> Result<Self, ItemError> {
         let mut bytes = file.source.read(&file.path, FILE_BYTES_MAX)?;
-        if Encoding::for_bom(&bytes).is_some() || utf_16_by_zeros(&bytes).is_some() {
+        if Encoding::for_bom(&bytes).is_some() || file.encoding.is_some_and(is_utf_16) {
             bytes.clear();
-            file.stream()?.take(2 * FILE_BYTES_MAX).read_to_end(&mut bytes)?;
+            file.transcoded()?.take(2 * FILE_BYTES_MAX).read_to_end(&mut bytes)?;
         }
-        let guessed = std::str::from_utf8(&bytes).err().and_then(|_| guess_non_latin(&bytes));
+        if bytes.iter().take(2).any(|byte| *byte == 0) {
+            return Err(ItemError::Binary);
+        }
+        // Lines can declare their own charset, so the file is not decoded as a whole.
+        let guessed = std::str::from_utf8(&bytes).is_err().then(|| guess(&bytes));
         Ok(Self {
             bytes,
             at: 0,
-            stated: file.encoding,
+            stated: within_stream(file.encoding),
             guessed,
             losses: Vec::new(),
             repairs: 0,
@@ -186,7 +190,7 @@ impl Lines {
         if let Ok(text) = std::str::from_utf8(bytes) {
             return Some(text.to_owned());
         }
-        let known = charset.filter(|it| *it != encoding_rs::UTF_8).or(self.stated);
+        let known = charset.filter(|it| *it != encoding_rs::UTF_8).or(self.stated).or(charset);
         let decoded = decode(bytes, known.or(self.guessed)).ok()?;
         let guess = self
             .guessed
@@ -195,7 +199,7 @@ impl Lines {
         if let Some(loss) = decoded.loss.or(guess) {
             self.warn(loss);
         }
-        Some(decoded.text)
+        Some(decoded.text.into_owned())
     }
 
     /// Tracks the version, and escapes the backslashes of vCard 2.1.

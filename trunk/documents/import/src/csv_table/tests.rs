@@ -171,7 +171,7 @@ fn tables_that_cannot_be_read_fail_with_a_reason() {
         .with("note.txt", "x");
     expect![[r#"
         empty.csv: fail, table is empty
-        junk.csv: fail, not text: looks like a binary file
+        junk.csv: fail, not text: binary, or UTF-16 without a byte order mark
         note.txt: skip, not supported by this importer
         unclosed.csv: fail, cell on line 2 is larger than 1048576 bytes: is a quote missing?
         wide.csv: fail, table has more than 2000 columns

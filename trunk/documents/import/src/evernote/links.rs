@@ -10,7 +10,7 @@ use crate::importer::Importer;
 use crate::item::{ItemError, LossKind};
 use crate::names::cut;
 use crate::records::Input;
-use crate::text::decode;
+use crate::text::{decode, within_stream};
 
 /// By file name in lower case and then by notebook, the file names of the notes.
 pub(crate) type Titles = BTreeMap<String, BTreeMap<String, Vec<String>>>;
@@ -62,7 +62,8 @@ fn read_titles(origin: &Origin<'_>, losses: &mut Vec<LossKind>) -> Titles {
 fn add_titles(file: &Input<'_>, titles: &mut Titles) -> Result<(), ItemError> {
     const END: &[u8] = b"</title>";
     let title = |raw: &[u8]| {
-        let note = xml::parse(&(decode(raw, file.encoding).ok()?.text + "</note>")).ok()?;
+        let text = decode(raw, within_stream(file.encoding)).ok()?.text;
+        let note = xml::parse(&(text + "</note>")).ok()?;
         note.get("title").map(note_file)
     };
     let mut reader = file.stream()?;

@@ -102,7 +102,7 @@ fn what_is_no_note_is_left_out_with_a_reason() {
             » 15
             b.json (b.json): skip, not a Keep note
             c.json (c.json): skip, not a Keep note
-            d.json (d.json): fail, not text: looks like a binary file
+            d.json (d.json): fail, not text: binary, or UTF-16 without a byte order mark
             e.json (e.json): fail, not valid JSON: recursion limit exceeded at line 1 co
             » lumn 128
             f.html (f.html): skip, no note refers to this file

@@ -1,6 +1,6 @@
 //! Mail headers: addresses, labels, flags and the date.
 
-use mail_parser::{Addr, Address, HeaderValue, Message, MessageParser};
+use mail_parser::{AddressList, Header, HeaderForm, Mailbox, MessageRef, TextList};
 
 use crate::field::Field;
 use crate::import::Draft;
@@ -19,11 +19,10 @@ const DELETED_FLAGS: [(&str, u32); 2] = [("x-mozilla-status", 8), ("x-mozilla-st
 const ADDRESSES: [(&str, &str); 5] =
     [("from", "from"), ("to", "to"), ("cc", "cc"), ("bcc", "bcc"), ("replyTo", "reply-to")];
 
-pub(super) fn unfolded(mail: &Message<'_>) -> Vec<Line> {
-    let line = |header: &mail_parser::Header<'_>| {
-        let raw = mail.raw_message.get(header.offset_start as usize..header.offset_end as usize);
-        let value = String::from_utf8_lossy(raw.unwrap_or_default());
-        (header.name().to_lowercase(), value.split_whitespace().collect::<Vec<_>>().join(" "))
+pub(super) fn unfolded(mail: MessageRef<'_>) -> Vec<Line> {
+    let line = |header: Header<'_>| {
+        let value = String::from_utf8_lossy(header.raw_value());
+        (header.raw_name().to_lowercase(), value.split_whitespace().collect::<Vec<_>>().join(" "))
     };
     mail.headers().iter().map(line).collect()
 }
@@ -33,11 +32,11 @@ pub(super) fn values<'a>(lines: &'a [Line], name: &'a str) -> impl Iterator<Item
 }
 
 /// Sets the subject, message ids, addresses and `headers`. Message ids depend on these fields.
-pub(super) fn add_fields(mail: &Message<'_>, lines: &[Line], draft: &mut Draft) {
+pub(super) fn add_fields(mail: MessageRef<'_>, lines: &[Line], draft: &mut Draft) {
     draft.text("subject", mail.subject().unwrap_or_default());
     draft.optional("messageId", mail.message_id());
-    let ids = |value: &HeaderValue<'_>| {
-        value.as_text_list().unwrap_or_default().iter().map(ToString::to_string).collect()
+    let ids = |list: Option<TextList<'_>>| {
+        list.into_iter().flat_map(|list| list.iter()).map(str::to_owned).collect()
     };
     draft.texts("inReplyTo", ids(mail.in_reply_to()));
     draft.texts("references", ids(mail.references()));
@@ -48,7 +47,7 @@ pub(super) fn add_fields(mail: &Message<'_>, lines: &[Line], draft: &mut Draft) 
         ("bcc", mail.bcc()),
         ("replyTo", mail.reply_to()),
     ] {
-        for one in list.into_iter().flat_map(Address::iter) {
+        for one in list.into_iter().flat_map(|list| list.mailboxes()) {
             draft.push(name, address(one));
         }
     }
@@ -57,37 +56,34 @@ pub(super) fn add_fields(mail: &Message<'_>, lines: &[Line], draft: &mut Draft) 
 }
 
 /// Whether an address header occurs twice. [`add_fields`] reads only the last.
-pub(super) fn repeats_addresses(mail: &Message<'_>) -> bool {
+pub(super) fn repeats_addresses(mail: MessageRef<'_>) -> bool {
     ADDRESSES.iter().any(|(_, header)| address_lists(mail, header).len() > 1)
 }
 
 /// Sets the fields of repeated headers to all of their distinct addresses.
-pub(super) fn add_repeated_addresses(mail: &Message<'_>, draft: &mut Draft) {
+pub(super) fn add_repeated_addresses(mail: MessageRef<'_>, draft: &mut Draft) {
     for (name, header) in ADDRESSES {
         let (lists, mut seen) = (address_lists(mail, header), std::collections::BTreeSet::new());
         if lists.len() > 1 {
-            let all = lists.into_iter().flat_map(Address::iter);
+            let all = lists.into_iter().flat_map(|list| list.mailboxes());
             let distinct = all.filter(|one| seen.insert((one.name(), one.address())));
             draft.set(name, Field::List(distinct.map(address).collect()));
         }
     }
 }
 
-fn address_lists<'a>(mail: &'a Message<'a>, name: &str) -> Vec<&'a Address<'a>> {
-    let headers = mail.headers().iter().filter(|header| header.name().eq_ignore_ascii_case(name));
-    headers.filter_map(|header| header.value.as_address()).collect()
+fn address_lists<'a>(mail: MessageRef<'a>, name: &str) -> Vec<AddressList<'a>> {
+    mail.headers().all(name).filter_map(|header| header.value().as_address()).collect()
 }
 
-fn address(one: &Addr<'_>) -> Field {
+fn address(one: Mailbox<'_>) -> Field {
     let parts = [("name", one.name()), ("address", one.address())];
     Field::map(parts.into_iter().filter_map(|(key, it)| Some((key, Field::text(it?)))))
 }
 
 /// Decodes the encoded words of RFC 2047.
 pub(super) fn decode_words(value: &str) -> String {
-    let line = format!("Subject: {value}\n\n");
-    let parsed = MessageParser::default().parse(&line);
-    parsed.as_ref().and_then(Message::subject).unwrap_or_default().to_owned()
+    HeaderForm::Text.parse(value.as_bytes()).value().as_text().unwrap_or_default().to_owned()
 }
 
 pub(super) fn labels(lines: &[Line]) -> Vec<String> {
@@ -131,7 +127,7 @@ pub(super) fn is_deleted(lines: &[Line]) -> bool {
 
 /// The time of the `Date` header, else of the mbox envelope, else of delivery.
 pub(super) fn date(
-    mail: &Message<'_>,
+    mail: MessageRef<'_>,
     lines: &[Line],
     envelope: &str,
     order: Option<DateOrder>,

@@ -1,133 +1,107 @@
 //! MIME parts. The text of a message is decoded; attachments keep the bytes that were sent.
 
-use std::collections::BTreeSet;
+use std::borrow::Cow;
+use std::cell::OnceCell;
 
-use encoding_rs::Encoding;
-use mail_parser::decoders::charsets::map::charset_decoder;
-use mail_parser::parsers::MessageStream;
-use mail_parser::{Message, MessageParser, MessagePart, MimeHeaders};
+use encoding_rs::{Encoding, UTF_8};
+use mail_parser::{Charset, MessageParser, MessagePart, MessageRef, PartFlags, PartKind};
 
 use crate::html;
 use crate::import::{Draft, Origin};
 use crate::item::LossKind;
 use crate::library::Embedded;
-use crate::text::{base64, decode, guess_non_latin, is_mostly_utf8, unix_lines};
+use crate::text::{decode, guess, unix_lines, within_stream};
 
 /// Reads the parts of one message.
 pub(super) struct Parts<'a> {
     origin: &'a Origin<'a>,
-    mail: &'a Message<'a>,
+    mail: MessageRef<'a>,
     /// The message without the blank line that separates it from the next one.
     raw: &'a [u8],
-    /// The charset of the message's text, which 8-bit headers use too.
+    /// The charset of the message's text, which 8-bit headers use too, or else the stated one.
     declared: Option<&'static Encoding>,
-    guessed: std::cell::OnceCell<Option<&'static Encoding>>,
-    /// Whether to repair headers, which earlier releases did not.
-    repairs: bool,
-    has_joined_words: std::cell::Cell<bool>,
+    guessed: OnceCell<&'static Encoding>,
 }
 
 /// The part's charset, unless it is one of the defaults that programs declare for any text.
-pub(super) fn legacy_charset(part: &MessagePart<'_>) -> Option<String> {
+pub(super) fn legacy_charset(part: MessagePart<'_>) -> Option<String> {
     let charset = part.content_type()?.attribute("charset")?.to_lowercase();
     (charset != "utf-8" && charset != "us-ascii").then_some(charset)
 }
 
-pub(super) fn media_type(part: &MessagePart<'_>) -> Option<String> {
+pub(super) fn media_type(part: MessagePart<'_>) -> Option<String> {
     part.content_type().map(|it| format!("{}/{}", it.ctype(), it.subtype().unwrap_or_default()))
 }
 
+pub(super) fn is_html(part: &MessagePart<'_>) -> bool {
+    matches!(part.kind(), PartKind::Html)
+}
+
+/// Whether the part is content other than body text. The library's attachments lack the pictures
+/// between texts, and some texts of an alternative.
+pub(super) fn is_file(part: &MessagePart<'_>) -> bool {
+    let is_body = part.is_text() && (part.in_text_body() || part.in_html_body());
+    part.is_attachment() || !is_body && !part.is_multipart()
+}
+
 impl<'a> Parts<'a> {
-    pub(super) fn new(
-        origin: &'a Origin<'a>,
-        mail: &'a Message<'a>,
-        is_mbox: bool,
-        repairs: bool,
-    ) -> Self {
-        let mut charsets = mail.text_bodies().chain(&mail.parts).filter_map(legacy_charset);
+    pub(super) fn new(origin: &'a Origin<'a>, mail: MessageRef<'a>, is_mbox: bool) -> Self {
+        let mut charsets = mail.text_body().chain(mail.parts()).filter_map(legacy_charset);
         let declared = charsets.find_map(|label| {
             Encoding::for_label(label.as_bytes()).filter(|it| it.is_ascii_compatible())
         });
-        let raw = &*mail.raw_message;
+        let declared = declared.or(within_stream(origin.encoding));
+        let raw = mail.source_bytes();
         let trimmed = raw.strip_suffix(b"\r\n").or(raw.strip_suffix(b"\n"));
         let raw = trimmed.filter(|it| is_mbox && it.ends_with(b"\n")).unwrap_or(raw);
-        Self {
-            origin,
-            mail,
-            raw,
-            declared,
-            guessed: std::cell::OnceCell::new(),
-            repairs,
-            has_joined_words: false.into(),
-        }
-    }
-
-    pub(super) const fn repairs(&self) -> bool {
-        self.repairs
-    }
-
-    /// Whether [`Self::joined_headers`] has changed a header.
-    pub(super) fn has_joined_words(&self) -> bool {
-        self.has_joined_words.get()
-    }
-
-    /// The part's headers with their encoded words joined, if any of them split a character.
-    pub(super) fn joined_headers(
-        &self,
-        part: &MessagePart<'_>,
-        transcoded: Option<&str>,
-    ) -> Option<String> {
-        let raw = || std::str::from_utf8(self.slice(part.offset_header, part.offset_body)).ok();
-        let joined = super::words::joined(transcoded.or_else(raw).filter(|_| self.repairs)?)?;
-        self.has_joined_words.set(true);
-        Some(joined + "\n\n")
+        Self { origin, mail, raw, declared, guessed: OnceCell::new() }
     }
 
     /// The part's headers as UTF-8, if they are in another encoding.
     pub(super) fn transcoded_headers(
         &self,
-        part: &MessagePart<'_>,
+        part: MessagePart<'_>,
         draft: &mut Draft,
     ) -> Option<String> {
-        let raw = self.slice(part.offset_header, part.offset_body);
-        std::str::from_utf8(raw).err()?;
-        let lines = raw.split_inclusive(|byte| *byte == b'\n');
-        Some(lines.map(|line| self.decode(line, draft)).collect::<String>() + "\n\n")
+        std::str::from_utf8(part.raw_headers()).err()?;
+        let lines = part.raw_headers().split_inclusive(|byte| *byte == b'\n');
+        Some(lines.map(|line| self.decode(line, None, draft)).collect::<String>() + "\n\n")
     }
 
     /// Sets `body`, `html` and `attachments`.
     pub(super) fn add_fields(&self, draft: &mut Draft) {
         let mut texts = Vec::new();
-        for part in self.mail.text_bodies().filter(|part| part.is_text()) {
+        for part in self.mail.text_body().filter(MessagePart::is_text) {
             let text = self.text(part, draft);
-            texts.push(if part.is_text_html() { html::mail_text(&text) } else { text });
+            texts.push(if is_html(&part) { html::mail_text(&text) } else { text });
         }
         draft.text("body", unix_lines(texts.join("\n").trim_end()));
-        let html = self.mail.html_bodies().filter(|part| part.is_text_html());
+        let html = self.mail.html_body().filter(is_html);
         let html: String = html.map(|part| self.text(part, draft)).collect();
         draft.optional("html", Some(&unix_lines(&html)));
-        if self.mail.parts.iter().any(|part| part.is_encoding_problem) {
-            let message = "a MIME part is malformed, and may be incomplete or undecoded";
-            draft.losses.push(LossKind::Assumed(message.to_owned()));
+        // A message without a body may lack the blank line too.
+        let is_damaged = |part: MessagePart<'_>| {
+            part.has_problems() && (part.id() != 0 || part.flags() != PartFlags::NO_BLANK_LINE)
+        };
+        if self.mail.parts().any(is_damaged) {
+            report_malformed(draft);
         }
-        let attached: BTreeSet<_> = self.mail.attachments.iter().collect();
-        for (part, index) in self.mail.parts.iter().zip(0_u32..) {
-            if attached.contains(&index) || part.is_text() && part.attachment_name().is_some() {
+        for part in self.mail.parts() {
+            if is_file(&part) || part.is_text() && part.attachment_name().is_some() {
                 self.attach(part, draft);
             }
         }
     }
 
-    fn attach(&self, part: &MessagePart<'_>, draft: &mut Draft) {
+    fn attach(&self, part: MessagePart<'_>, draft: &mut Draft) {
         let transcoded = self.transcoded_headers(part, draft);
-        let transcoded = self.joined_headers(part, transcoded.as_deref()).or(transcoded);
         let transcoded = transcoded.as_ref().and_then(|it| MessageParser::new().parse_headers(it));
-        let headers = transcoded.as_ref().and_then(|it| it.parts.first()).unwrap_or(part);
+        let headers = transcoded.as_ref().map_or(part, |it| it.root().root_part());
         let (index, media_type) = (draft.attachment_count(), media_type(part));
         let file = Embedded {
             name: headers.attachment_name(),
             media_type: media_type.as_deref(),
-            content: self.bytes(part),
+            content: self.bytes(part, draft).into_owned(),
             folder: None,
         };
         draft.embed(self.origin.options, file);
@@ -141,64 +115,66 @@ impl<'a> Parts<'a> {
         }
     }
 
-    /// The content without its transfer encoding. The library's copy of text is transcoded.
-    fn bytes(&self, part: &MessagePart<'_>) -> Vec<u8> {
-        let raw = self.slice(part.offset_body, part.offset_end);
-        let encoding = part.content_transfer_encoding().unwrap_or_default().to_lowercase();
-        let (end, decoded) = match encoding.trim() {
-            "base64" => {
-                let symbols = raw.iter().filter(|byte| !byte.is_ascii_whitespace()).count();
-                // The library drops a last group that lacks its padding.
-                if !symbols.is_multiple_of(4)
-                    && let Some(decoded) = std::str::from_utf8(raw).ok().and_then(base64)
-                {
-                    return decoded;
-                }
-                if part.is_binary() {
-                    return part.contents().to_vec();
-                }
-                MessageStream::new(raw).decode_base64_mime(b"")
-            }
-            "quoted-printable" => MessageStream::new(raw).decode_quoted_printable_mime(b""),
-            _ => return raw.to_vec(),
-        };
-        if end == usize::MAX { raw.to_vec() } else { decoded.into_owned() }
+    /// The content without its transfer encoding.
+    fn bytes(&self, part: MessagePart<'_>, draft: &mut Draft) -> Cow<'a, [u8]> {
+        let end = self.raw.len().min(part.offset_end() as usize);
+        let raw = self.raw.get(part.offset_body() as usize..end).unwrap_or_default();
+        let (bytes, is_malformed) = part.encoding().decode_checked(raw);
+        if is_malformed {
+            report_malformed(draft);
+        }
+        bytes
     }
 
-    fn text(&self, part: &MessagePart<'_>, draft: &mut Draft) -> String {
-        let bytes = self.bytes(part);
-        let Some(decoder) = legacy_charset(part).and_then(|it| charset_decoder(it.as_bytes()))
-        else {
-            return self.decode(&bytes, draft);
+    fn text(&self, part: MessagePart<'_>, draft: &mut Draft) -> String {
+        let bytes = self.bytes(part, draft);
+        // Programs declare US-ASCII for any text.
+        let label = part.content_type().and_then(|it| it.attribute("charset"));
+        let label = label.filter(|label| !label.eq_ignore_ascii_case("us-ascii"));
+        let charset = label.and_then(|label| Charset::from_label(label.as_bytes()));
+        let Some(charset) = charset.filter(|it| *it != Charset::Utf8) else {
+            let own = charset.map(|_| within_stream(self.origin.encoding).unwrap_or(UTF_8));
+            return self.decode(&bytes, own, draft);
         };
-        let text = decoder(&bytes);
-        if text.contains('\u{fffd}') {
+        let (text, has_replacements) = charset.decode_checked(&bytes);
+        if has_replacements {
             draft.losses.push(LossKind::Replaced { encoding: "in the declared charset" });
         }
-        text
+        text.into_owned()
     }
 
-    /// Decodes text that has no charset of its own.
-    fn decode(&self, bytes: &[u8], draft: &mut Draft) -> String {
+    /// Decodes text that has no legacy charset. `own` applies if it is not valid UTF-8.
+    fn decode(&self, bytes: &[u8], own: Option<&'static Encoding>, draft: &mut Draft) -> String {
         if let Ok(text) = std::str::from_utf8(bytes) {
             return text.to_owned();
         }
-        let encoding = self.declared.or(self.origin.encoding).or_else(|| {
-            // One header is too short for a guess, but a UTF-8 body says nothing about it.
-            let guess = || guess_non_latin(self.raw).filter(|_| !is_mostly_utf8(self.raw));
-            let guessed = (*self.guessed.get_or_init(guess))?;
+        let encoding = own.or(self.declared).unwrap_or_else(|| {
+            let guessed = *self.guessed.get_or_init(|| guess(&self.legacy_text()));
             draft.losses.push(LossKind::Encoding { encoding: guessed.name() });
-            Some(guessed)
+            guessed
         });
-        let Ok(decoded) = decode(bytes, encoding) else {
+        let Ok(decoded) = decode(bytes, Some(encoding)) else {
             draft.losses.push(LossKind::Replaced { encoding: "UTF-8" });
             return String::from_utf8_lossy(bytes).into_owned();
         };
         draft.losses.extend(decoded.loss);
-        decoded.text
+        decoded.text.into_owned()
     }
 
-    fn slice(&self, start: u32, end: u32) -> &'a [u8] {
-        self.raw.get(start as usize..self.raw.len().min(end as usize)).unwrap_or_default()
+    /// All header lines and bodies that are not UTF-8. One header is too short for a guess.
+    fn legacy_text(&self) -> Vec<u8> {
+        let headers = self.mail.parts().flat_map(|it| it.raw_headers().split(|it| *it == b'\n'));
+        let bodies = self.mail.text_body().chain(self.mail.html_body());
+        let bodies = bodies.filter(MessagePart::is_text).map(|part| part.decoded());
+        let all = headers.map(Cow::Borrowed).chain(bodies);
+        all.filter(|bytes| std::str::from_utf8(bytes).is_err()).collect::<Vec<_>>().join(&b'\n')
+    }
+}
+
+fn report_malformed(draft: &mut Draft) {
+    let message = "a MIME part is malformed, and may be incomplete or undecoded";
+    let loss = LossKind::Assumed(message.to_owned());
+    if !draft.losses.contains(&loss) {
+        draft.losses.push(loss);
     }
 }

@@ -111,7 +111,7 @@ fn everything_found_is_in_the_report_with_its_reason() {
             },
             {
               "path": "binary.md",
-              "reason": "not text: looks like a binary file"
+              "reason": "not text: binary, or UTF-16 without a byte order mark"
             }
           ],
           "losses": [

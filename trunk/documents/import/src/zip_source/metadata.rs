@@ -2,48 +2,26 @@
 
 use std::io::{Read, Seek};
 
-use encoding_rs::{BIG5, EUC_KR, Encoding, GBK, IBM866, SHIFT_JIS, WINDOWS_1251, WINDOWS_1252};
+use encoding_rs::{Encoding, WINDOWS_1252};
 use zip::{ExtraField, ZipArchive};
 
-use crate::path::stem;
-use crate::text::guess_non_latin;
+use crate::text::{first_non_latin_word, guess};
 
-/// How many names and notes are sampled to find the encoding.
-const SAMPLES_MAX: usize = 50;
+/// How many names are sampled to find the encoding.
+const SAMPLES_MAX: usize = 1_000;
 
 /// Milliseconds from 1601, where NTFS times start, to 1970.
 const NTFS_EPOCH_MS: u64 = 11_644_473_600_000;
 
 /// Guesses the encoding of names that are not UTF-8. `None` means the zip default, code page 437.
-pub(super) fn name_encoding<R: Read + Seek>(
-    archive: &mut ZipArchive<R>,
-) -> Option<&'static Encoding> {
-    let names = || {
-        (0..archive.len())
-            .filter_map(|at| Some((at, archive.by_index_data(at).ok()?.name_raw().to_vec())))
-    };
-    let legacy = names().map(|(_, name)| name).filter(|name| std::str::from_utf8(name).is_err());
+pub(super) fn name_encoding<R: Read + Seek>(archive: &ZipArchive<R>) -> Option<&'static Encoding> {
+    let name = |at| Some(archive.by_index_data(at).ok()?.name_raw().to_vec());
+    let legacy = (0..archive.len()).filter_map(name).filter(|it| std::str::from_utf8(it).is_err());
     let legacy: Vec<_> = legacy.take(SAMPLES_MAX).collect();
-    if legacy.is_empty() {
-        return None;
-    }
-    // A few names are too short for statistics, but notes mention the files that they link to.
-    let notes: Vec<_> =
-        names().filter(|(_, name)| name.ends_with(b".md")).take(SAMPLES_MAX).collect();
-    let read = |(at, _)| {
-        let mut head = Vec::new();
-        archive.by_index(at).ok()?.take(16 << 10).read_to_end(&mut head).ok()?;
-        Some(String::from_utf8_lossy(&head).into_owned())
-    };
-    let text: String = notes.into_iter().filter_map(read).collect();
-    let is_mentioned = |encoding: &&'static Encoding| {
-        let mut names = legacy
-            .iter()
-            .filter_map(|name| encoding.decode_without_bom_handling_and_without_replacement(name));
-        names.any(|name| !stem(&name).is_ascii() && text.contains(stem(&name)))
-    };
-    let common = [GBK, SHIFT_JIS, BIG5, EUC_KR, IBM866, WINDOWS_1251, WINDOWS_1252];
-    common.into_iter().find(is_mentioned).or_else(|| guess_non_latin(&legacy.join(&b' ')))
+    let sample = legacy.join(&b' ');
+    // Windows writes Latin names in code page 437, which the detector does not know: it reads
+    // `Müller` as Shift_JIS. Only other scripts have whole words outside ASCII.
+    first_non_latin_word(&sample).map(|_| guess(&sample)).filter(|it| *it != WINDOWS_1252)
 }
 
 /// The modification time from an entry's UTC extra field, if it has one.

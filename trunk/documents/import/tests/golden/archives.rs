@@ -11,7 +11,7 @@ use zip::write::{FullFileOptions, ZipWriter};
 
 use crate::support::{Run, file, files, sample, time};
 
-fn zip(files: &[(String, Vec<u8>)]) -> Vec<u8> {
+pub fn zip(files: &[(String, Vec<u8>)]) -> Vec<u8> {
     let (mut writer, mut options) =
         (ZipWriter::new(Cursor::new(Vec::new())), FullFileOptions::default());
     options

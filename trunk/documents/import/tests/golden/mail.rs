@@ -1,10 +1,10 @@
 //! Mail: attachment bytes, charsets, dates, labels, folders and ids.
 
 use rhizome_import::Importer::Mbox;
-use rhizome_import::{Earlier, Options};
+use rhizome_import::{Import, Options};
 use serde_json::{Value, json};
 
-use crate::support::{Run, case, case_bytes, file, known, time};
+use crate::support::{Run, case, case_bytes, file, recorded, time};
 
 fn message(rest: impl AsRef<[u8]>) -> Run {
     Run::new(&file("a.eml", [b"From: kim@example.org\n", rest.as_ref()].concat()), Mbox)
@@ -105,11 +105,9 @@ fn messages_name_their_folder_and_deleted_ones_are_skipped() {
 fn mail_of_a_released_import_is_updated_in_place() {
     let released = include_str!("../../fixtures/released-mail.json");
     for (name, items) in serde_json::from_str::<Value>(released).unwrap().as_object().unwrap() {
-        let items = items.as_object().unwrap().iter();
-        let items =
-            items.map(|(id, it)| (id.clone(), known(it.as_str().unwrap().parse().unwrap())));
-        let earlier = Earlier { items: items.collect(), ..Earlier::default() };
-        let run = Run::with(&*case(name), Mbox, Options::default(), &earlier);
+        let ((earlier, existing), source) = (recorded(items), case(name));
+        let import = Import::open(&*source, Mbox, Options::default()).unwrap();
+        let run = Run::of(import, &earlier, &existing);
         let totals = run.plan.totals;
         assert_eq!((totals.new, totals.update), (0, earlier.items.len() as u64), "{name}");
         if name == "mail-folders" {

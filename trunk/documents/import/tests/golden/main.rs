@@ -4,6 +4,7 @@
 
 mod archives;
 mod contacts;
+mod encodings;
 mod events;
 mod exports;
 mod formats;
@@ -152,7 +153,7 @@ fn exports_of_other_projects_are_imported() {
         calendar: 32 new, 0 failed, 1 attachments
         bookmarks: 92 new, 0 failed, 0 attachments
         evernote: 26 new, 0 failed, 6 attachments
-        mbox: 22 new, 0 failed, 17 attachments
+        mbox: 22 new, 0 failed, 15 attachments
     "#]]
     .assert_eq(&totals);
 }

@@ -2,7 +2,7 @@
 
 use rhizome_import::{
     Action, ContentHash, Earlier, Existing, Field, Fields, Import, ImportedItem, Importer, Known,
-    MemorySource, Options, Plan, Revision, Source, ZipSource,
+    MailKey, MemorySource, Options, Plan, Revision, Source, ZipSource,
 };
 use serde_json::Value;
 
@@ -35,7 +35,7 @@ impl Run {
         Self::of(Import::open(source, importer, options).unwrap(), earlier, &Existing::default())
     }
 
-    fn of(mut import: Import<'_>, earlier: &Earlier, existing: &Existing) -> Self {
+    pub fn of(mut import: Import<'_>, earlier: &Earlier, existing: &Existing) -> Self {
         let survey = import.survey(&mut |_| std::ops::ControlFlow::Continue(())).unwrap();
         let plan = survey.plan_with("", earlier, existing, &mut |_| false);
         let writes = plan.items.iter().filter(|item| item.action.writes());
@@ -58,17 +58,22 @@ impl Run {
 
     /// Imports `source` after this run.
     pub fn next(&self, source: &dyn Source, importer: Importer) -> Self {
-        let items = self
-            .items
-            .iter()
-            .map(|it| (it.provenance.original_id.clone(), known(it.provenance.content_hash)));
-        let events = self.items.iter().filter(|it| it.provenance.importer == Importer::Calendar);
-        let events =
-            events.map(|it| (it.provenance.original_id.clone(), Revision::of_event(&it.fields)));
-        let earlier = Earlier { items: items.collect(), ..Earlier::default() };
-        let mut existing = Existing::default();
-        existing.events.extend(events);
+        let (mut earlier, mut existing) = (Earlier::default(), Existing::default());
+        self.note(&mut earlier, &mut existing);
         Self::of(Import::open(source, importer, Options::default()).unwrap(), &earlier, &existing)
+    }
+
+    /// Adds what this run wrote, as a pod would remember it.
+    pub fn note(&self, earlier: &mut Earlier, existing: &mut Existing) {
+        for ImportedItem { provenance, fields, .. } in &self.items {
+            let name = || provenance.original_id.clone();
+            earlier.items.insert(name(), known(provenance.content_hash));
+            if provenance.importer == Importer::Calendar {
+                existing.events.insert(name(), Revision::of_event(fields));
+            }
+            let key = MailKey::of(|field| fields.get(field)?.as_text());
+            existing.mail.extend(key.map(|key| (name(), key)));
+        }
     }
 
     /// The field `name` of each document.
@@ -98,6 +103,17 @@ impl Run {
     pub fn reports(&self, text: &str) {
         assert!(self.report.contains(text), "{text:?} is not in {:?}", self.report);
     }
+}
+
+/// What a pod remembers of recorded items: a content hash each, alone or with the fields of mail.
+pub fn recorded(items: &Value) -> (Earlier, Existing) {
+    let (mut earlier, mut existing) = (Earlier::default(), Existing::default());
+    for (id, item) in items.as_object().unwrap() {
+        let hash = item.get("contentHash").unwrap_or(item).as_str().unwrap();
+        earlier.items.insert(id.clone(), known(hash.parse().unwrap()));
+        existing.mail.extend(MailKey::of(|it| item[it].as_str()).map(|key| (id.clone(), key)));
+    }
+    (earlier, existing)
 }
 
 pub fn known(content_hash: ContentHash) -> Known {

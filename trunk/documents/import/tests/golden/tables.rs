@@ -20,7 +20,7 @@ fn untidy_tables_give_the_right_rows() {
         ("spaces-line", "days", json!([3, 1]), ""),
         ("space-quote", "place", json!(["Porto, north", "Graz, old town"]), ""),
         ("space-quote", "age", json!([31, 44]), ""),
-        ("one-bad-byte", "name", json!(["Zoë", "Renée", "José"]), "windows-1252"),
+        ("misread/plain", "city", json!(["Łódź", "Gdańsk", "Opole"]), "windows-1250"),
         ("prices", "price", json!([9.5, 24.99, 120.0]), ""),
         ("prices", "paid", json!([true, false, true]), ""),
     ] {

@@ -1,0 +1,43 @@
+//! The encodings in which an earlier import may have read a file.
+//!
+//! Ids and content hashes depend on the decoded text. The survey also reads a legacy file in these
+//! encodings, so that an item replaces its misread document. They never decide what is stored.
+
+use std::collections::BTreeSet;
+
+use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+
+use crate::text::{first_non_latin_word, guess};
+
+/// How much text releases before 0.3.0 gave to the detector.
+const SAMPLE_BYTES: usize = 64 << 10;
+
+/// The encodings to try, if the file was now read in the `used` ones.
+pub(crate) fn encodings(
+    bytes: &[u8],
+    used: &BTreeSet<&str>,
+    is_stated: bool,
+) -> Vec<&'static Encoding> {
+    // Releases before 0.3.0 read Latin text as Windows-1252, and kept lines that were UTF-8.
+    let mut all = vec![WINDOWS_1252];
+    if std::str::from_utf8(bytes).is_err() {
+        let mut lines = bytes.split(|byte| matches!(byte, b'\r' | b'\n'));
+        let is_mixed = lines.any(|line| !line.is_ascii() && std::str::from_utf8(line).is_ok());
+        all.extend(is_mixed.then_some(UTF_8));
+        all.extend(released_sample(bytes).map(guess));
+        // The user states an encoding to correct a wrong guess.
+        all.extend(is_stated.then(|| guess(bytes)));
+    }
+    let mut seen = if used.len() == 1 { used.clone() } else { BTreeSet::new() };
+    all.retain(|encoding| seen.insert(encoding.name()));
+    all
+}
+
+/// Releases before 0.3.0 guessed from the first word with four adjacent bytes outside ASCII.
+fn released_sample(bytes: &[u8]) -> Option<&[u8]> {
+    let word = first_non_latin_word(bytes)?;
+    let rest = &bytes[bytes[..word].iter().rposition(u8::is_ascii_whitespace).unwrap_or(0)..];
+    let Some(sample) = rest.get(..SAMPLE_BYTES) else { return Some(rest) };
+    // A sample that ends inside a character would rule out its encoding.
+    Some(&sample[..sample.iter().rposition(u8::is_ascii_whitespace).unwrap_or(SAMPLE_BYTES)])
+}

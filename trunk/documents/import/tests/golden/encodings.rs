@@ -1,0 +1,177 @@
+//! Files in other encodings, and the correction of documents that were misread.
+
+use encoding_rs::{Encoding, SHIFT_JIS, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252, WINDOWS_1254};
+use rhizome_import::Importer::{self, *};
+use rhizome_import::{Earlier, Existing, Import, Options, Place, ZipSource};
+use serde_json::{Value, json};
+
+use crate::support::{Run, case, case_bytes, changed, file, recorded, sample};
+
+const NAME: &str = "Łukasz Wiśniewski";
+
+fn stated(label: &str) -> Options {
+    Options { encoding: Some(label.to_owned()), ..Options::default() }
+}
+
+fn utf_16(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+    text.encode_utf16().flat_map(bytes).collect()
+}
+
+#[test]
+fn a_table_imports_the_same_however_it_was_saved() {
+    let tables: [(&'static Encoding, [&str; 4]); 5] = [
+        (WINDOWS_1250, [NAME, "Łódź", "Małgorzata Dąbrowska", "Gdańsk"]),
+        (WINDOWS_1251, ["Иван Петров", "Москва", "Ольга Смирнова", "Казань"]),
+        (WINDOWS_1252, ["Jürgen Müller", "Köln", "Renée Dupré", "Besançon"]),
+        (WINDOWS_1254, ["Ayşe Yılmaz", "Eskişehir", "Çağlar Doğan", "İzmir"]),
+        (SHIFT_JIS, ["山田太郎", "東京", "ソニア・ポール", "能登"]),
+    ];
+    for (legacy, [a, b, c, d]) in tables {
+        let clean = format!("name,city\n{a},{b}\n{c},{d}\n");
+        let expected = Run::new(&file("t.csv", &*clean), Csv);
+        assert_eq!(expected.column("name"), json!([a, c]));
+        for (separator, end) in [(",", "\n"), (";", "\r\n"), ("\t", "\r")] {
+            let text = clean.replace(',', separator).replace('\n', end);
+            let marked = format!("\u{feff}{text}");
+            for bytes in [
+                legacy.encode(&text).0.into_owned(),
+                utf_16(&marked, u16::to_le_bytes),
+                utf_16(&marked, u16::to_be_bytes),
+                marked.into_bytes(),
+            ] {
+                let run = Run::new(&file("t.csv", bytes), Csv);
+                assert_eq!(run.identities(), expected.identities(), "{text:?}: {}", run.report);
+            }
+        }
+    }
+}
+
+#[test]
+fn utf_16_without_a_mark_fails_unless_it_is_stated() {
+    for importer in Importer::ALL.into_iter().filter(|it| *it != Takeout) {
+        let expected = Run::new(&sample(importer), importer).identities();
+        let orders = [("utf-16le", u16::to_le_bytes as fn(_) -> _), ("utf-16be", u16::to_be_bytes)];
+        for (label, order) in orders {
+            let source = changed(importer, |text| utf_16(text, order));
+            let run = Run::new(&source, importer);
+            // The table of the Notion sample stays UTF-8, and has a row without a page.
+            assert_eq!(run.items.len(), usize::from(importer == Notion), "{importer}");
+            // An outbox is recognized by its content, and is otherwise skipped.
+            if importer == Mastodon {
+                continue;
+            }
+            run.reports("UTF-16 without a byte order mark");
+            let run = Run::with(&source, importer, stated(label), &Earlier::default());
+            assert_eq!(run.identities(), expected, "{importer}: {}", run.report);
+        }
+    }
+}
+
+#[test]
+fn a_late_first_accent_is_read() {
+    let filler = "plain text ".repeat(12_000);
+    let mail = |text| format!("From a@b Tue Mar  4 20:00:00 2025\nSubject: {text}\n\n{filler}\n\n");
+    let note = |text| format!("<note><title>{text}</title><content>{filler}</content></note>");
+    let card = |text| format!("BEGIN:VCARD\nFN:{text}\nNOTE:{filler}\nEND:VCARD\n");
+    for (path, importer, field, text) in [
+        ("a.mbox", Mbox, "subject", mail("First") + &mail(NAME)),
+        ("a.enex", Evernote, "title", note("First") + &note(NAME)),
+        ("a.vcf", Contacts, "name", card("First") + &card(NAME)),
+        ("a.csv", Csv, "name", format!("name,note\nFirst,{filler}\n{NAME},x\n")),
+    ] {
+        for bytes in [text.as_bytes(), &WINDOWS_1250.encode(&text).0] {
+            let run = Run::new(&file(path, bytes), importer);
+            assert_eq!(run.column(field), json!(["First", NAME]), "{path}");
+        }
+    }
+}
+
+/// The fixture has the provenance and mail fields that release 0.2.0 stored for each file.
+#[test]
+fn importing_a_misread_file_again_corrects_its_documents() {
+    let released = include_str!("../../fixtures/released-misread.json");
+    let released: Value = serde_json::from_str(released).unwrap();
+    for (name, entry) in released.as_object().unwrap() {
+        let importer = Importer::named(entry["importer"].as_str().unwrap()).unwrap();
+        let (mut earlier, mut existing) = recorded(&entry["items"]);
+        let source = file(name, case_bytes(&format!("misread/{name}")));
+        let open = || Import::open(&source, importer, Options::default()).unwrap();
+        let survey = open().survey(&mut |_| std::ops::ControlFlow::Continue(())).unwrap();
+        assert!(!importer.is_scoped() || survey.continues(&earlier, Place::Same), "{name}");
+
+        let run = Run::of(open(), &earlier, &existing);
+        let (totals, count) = (run.plan.totals, earlier.items.len() as u64);
+        assert_eq!((totals.new, totals.update + totals.same), (0, count), "{name}");
+        let fields = run.items.iter().flat_map(|item| item.fields.values());
+        let text: String = fields.map(|field| field.to_json().to_string()).collect();
+        assert!(text.contains(NAME) && !text.contains(['£', '³']), "{name}: {text}");
+
+        // The corrected documents keep their ids, and a third import finds them again.
+        run.note(&mut earlier, &mut existing);
+        assert_eq!(Run::of(open(), &earlier, &existing).plan.totals.same, count, "{name}");
+    }
+}
+
+#[test]
+fn a_stated_encoding_corrects_a_wrong_guess() {
+    for (source, label, name) in [
+        (case("one-bad-byte.csv"), "utf-8", "Zoë"),
+        (Box::new(file("t.csv", b"name,n\nAl\xefs,1\n")), "macintosh", "AlÔs"),
+    ] {
+        let (mut earlier, mut existing) = (Earlier::default(), Existing::default());
+        let first = Run::new(&*source, Csv);
+        first.reports("see --encoding");
+        first.note(&mut earlier, &mut existing);
+        let run = Run::with(&*source, Csv, stated(label), &earlier);
+        assert_eq!((run.plan.totals.new, &run.column("name")[0]), (0, &json!(name)));
+    }
+}
+
+#[test]
+fn zip_names_from_windows_are_read_in_their_code_page() {
+    let names: [(&[u8], &str); 4] = [
+        (b"M\x81ller", "Müller"),
+        (b"canci\xa2n", "canción"),
+        (b"\x87\xa0\xac\xa5\xe2\xaa\xa8", "Заметки"),
+        (b"\x89\xef\x8b\x63\x83\x81\x83\x82", "会議メモ"),
+    ];
+    for (raw, name) in names {
+        // The writer takes only UTF-8, so a placeholder of the same length is replaced.
+        let placeholder = "Q".repeat(raw.len());
+        let mut zip = crate::archives::zip(&[(format!("{placeholder}.md"), b"text".to_vec())]);
+        while let Some(at) = zip.windows(raw.len()).position(|it| it == placeholder.as_bytes()) {
+            zip[at..at + raw.len()].copy_from_slice(raw);
+        }
+        let run = Run::new(&ZipSource::open(std::io::Cursor::new(zip)).unwrap(), Markdown);
+        assert_eq!(run.column("title"), json!([name]));
+        run.reports("file names are not UTF-8");
+    }
+}
+
+#[test]
+fn declared_utf_8_survives_an_invalid_byte() {
+    let mail = b"Content-Type: text/plain; charset=UTF-8\n\nZo\xc3\xab \xc3";
+    let card = b"BEGIN:VCARD\nFN;CHARSET=UTF-8:Zo\xc3\xab \xc3\nEND:VCARD\n";
+    for (run, field) in [
+        (Run::new(&file("a.eml", mail), Mbox), "body"),
+        (Run::new(&file("a.vcf", card), Contacts), "name"),
+    ] {
+        assert_eq!(run.column(field)[0], "Zoë \u{fffd}");
+        run.reports("were replaced");
+    }
+}
+
+#[test]
+fn other_mail_never_replaces_a_stored_message() {
+    let date = "Date: Tue, 4 Mar 2025 20:00:00 +0000";
+    for (one, other) in [
+        ("Message-ID: <1@a>\nSubject: A\n\nx", "Message-ID: <1@a>\nSubject: B\n\nx"),
+        ("Message-ID: <1@a>\nSubject: 一\n\nx", "Message-ID: <1@a>\nSubject: 二\n\nx"),
+        ("Message-ID: <1@a>\n\nx", &format!("Message-ID: <1@a>\n{date}\n\nx")),
+        (&format!("{date}\n\nOne"), &format!("{date}\n\nTwo")),
+        (&format!("{date}\n\n一"), &format!("{date}\n\n二")),
+    ] {
+        let first = Run::new(&file("a.eml", one), Mbox);
+        assert_eq!(first.then(&file("a.eml", other), Mbox), [1, 0, 0], "{other}");
+    }
+}
