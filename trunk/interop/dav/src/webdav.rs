@@ -67,7 +67,7 @@ async fn perform(
     locks: Arc<Locks>,
     checked: Checked,
 ) -> Result<Response, ApiError> {
-    let Checked { request, path, writes, intent, requested, times } = checked;
+    let Checked { request, path, writes, intent, times } = checked;
     let _guard = if writes { Some(locks.writing.lock().await) } else { None };
     locks.expire(SystemTime::now()).await;
     let is_download = request.method() == Method::GET;
@@ -100,7 +100,7 @@ async fn perform(
     } else {
         let mut whole = body.map_ok(|bytes| bytes.to_vec()).try_concat().await;
         if let (StatusCode::MULTI_STATUS, Ok(xml)) = (parts.status, &mut whole) {
-            let mut text = properties::with_missing(&String::from_utf8_lossy(xml), &requested);
+            let mut text = properties::with_status(&String::from_utf8_lossy(xml));
             if let Some(times) = times {
                 filesystem.check()?;
                 text = times.apply(&filesystem.session, &path, text).await?;

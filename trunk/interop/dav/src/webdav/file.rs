@@ -20,7 +20,6 @@ const ETAG_DIGITS: usize = 32;
 #[derive(Clone, Debug)]
 pub(super) struct Metadata {
     pub entry: Entry,
-    pub quotes_etag: bool,
 }
 
 /// An open version. It never changes, so a download is consistent.
@@ -45,9 +44,13 @@ impl DavMetaData for Metadata {
         self.entry.kind == Kind::Directory
     }
 
+    /// Symbolic links are never served.
+    fn is_symlink(&self) -> bool {
+        false
+    }
+
     fn etag(&self) -> Option<String> {
-        let hash = self.entry.sha256.get(..ETAG_DIGITS)?;
-        Some(if self.quotes_etag { format!("\"{hash}\"") } else { hash.to_owned() })
+        self.entry.sha256.get(..ETAG_DIGITS).map(str::to_owned)
     }
 }
 

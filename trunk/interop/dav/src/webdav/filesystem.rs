@@ -29,8 +29,6 @@ pub(super) struct Intent {
     /// A directory to delete with its contents. It is listed as empty, so that the library deletes
     /// it in one write instead of file by file.
     pub removes: Option<DavPath>,
-    /// The library quotes ETags in headers, but not in `getetag`.
-    pub quotes_etags: bool,
 }
 
 /// Lookups by folder and path.
@@ -123,11 +121,10 @@ impl Filesystem {
             None => self.check_parent(at).await?,
         }
         let (base, contents) = (base.map(|it| it.version), lock(&self.intent.contents).take());
-        Ok(storage::put(&self.session, at, base, contents, self.intent.mtime_ms).await?)
-    }
-
-    fn describe(&self, entry: Entry) -> Metadata {
-        Metadata { entry, quotes_etag: self.intent.quotes_etags }
+        let written = storage::put(&self.session, at, base, contents, self.intent.mtime_ms).await?;
+        // The library looks the path up again for the ETag of its response.
+        lock(&self.seen).insert(at.names(), Some(written.clone()));
+        Ok(written)
     }
 
     fn removes(&self, path: &DavPath) -> bool {
@@ -146,7 +143,7 @@ impl DavFileSystem for Filesystem {
             let at = self.locate(path)?;
             let entry =
                 if options.write { self.write(&at).await? } else { self.entry(&at).await? };
-            let (filesystem, metadata) = (self.clone(), self.describe(entry));
+            let (filesystem, metadata) = (self.clone(), Metadata { entry });
             let file = File { filesystem, folder: at.folder, metadata, offset: 0 };
             Ok(Box::new(file) as Box<dyn DavFile>)
         })
@@ -168,7 +165,7 @@ impl DavFileSystem for Filesystem {
                     entries
                 }
             };
-            let boxed = |entry| Ok(Box::new(self.describe(entry)) as Box<dyn DavDirEntry>);
+            let boxed = |entry| Ok(Box::new(Metadata { entry }) as Box<dyn DavDirEntry>);
             Ok(stream::iter(Vec::from_iter(entries.into_iter().map(boxed))).boxed())
         })
     }
@@ -179,8 +176,12 @@ impl DavFileSystem for Filesystem {
                 Some(at) => self.entry(&at).await?,
                 None => storage::directory(""),
             };
-            Ok(Box::new(self.describe(entry)) as Box<dyn DavMetaData>)
+            Ok(Box::new(Metadata { entry }) as Box<dyn DavMetaData>)
         })
+    }
+
+    fn symlink_metadata<'a>(&'a self, path: &'a DavPath) -> FsFuture<'a, Box<dyn DavMetaData>> {
+        DavFileSystem::metadata(self, path)
     }
 
     fn create_dir<'a>(&'a self, path: &'a DavPath) -> FsFuture<'a, ()> {

@@ -3,7 +3,6 @@
 
 use crate::Session;
 use crate::groupware::xml;
-use axum::http::StatusCode;
 use dav_server::fs::DavProp;
 use rhizome_api::files::Entry;
 use rhizome_api::{ApiError, Problem};
@@ -61,15 +60,11 @@ pub(super) async fn patch(
     write::save(replica, APP, &Batch::new(vec![Mutation::set(path, fields)])).await.map(drop)
 }
 
-/// Completes the responses of a multistatus that have none of the `requested` properties. The
-/// library omits missing ones, but a response must have a status.
-pub(super) fn with_missing(multistatus: &str, requested: &str) -> String {
-    let status = if requested.is_empty() { StatusCode::OK } else { StatusCode::NOT_FOUND };
-    let completed = format!(
-        "</D:href><D:propstat><D:prop>{requested}</D:prop>\
-         <D:status>HTTP/1.1 {status}</D:status></D:propstat></D:response>"
-    );
-    multistatus.replace("</D:href></D:response>", &completed)
+/// Completes the responses to a PROPFIND that names no property, which must have a status too.
+pub(super) fn with_status(multistatus: &str) -> String {
+    let completed = "</D:href><D:propstat><D:prop></D:prop>\
+                     <D:status>HTTP/1.1 200 OK</D:status></D:propstat></D:response>";
+    multistatus.replace("</D:href></D:response>", completed)
 }
 
 /// `None` for a directory without a version.

@@ -26,8 +26,6 @@ pub(super) struct Checked {
     pub path: DavPath,
     pub writes: bool,
     pub intent: Intent,
-    /// The properties that a PROPFIND names, as empty XML elements.
-    pub requested: String,
     pub times: Option<TimePatch>,
 }
 
@@ -73,30 +71,21 @@ pub(super) async fn check(session: &Session, request: Request) -> Result<Checked
         DavMethod::Copy | DavMethod::Move => {
             intent.removes = Some(destination(session, &path, headers)?);
         }
-        DavMethod::PropFind => {
-            check_depth(headers)?;
-            intent.quotes_etags = true;
-        }
+        DavMethod::PropFind => check_depth(headers)?,
         DavMethod::Lock => locks::limit_timeout(headers),
         _ => {}
     }
+    // The library would refuse the fractions that rclone sends, and times before 1970.
+    headers.remove(modified::HEADER);
+    headers.remove("x-oc-ctime");
     let (body, root) = if method == DavMethod::Put {
         intent.contents = upload::receive(session, headers, body).await?.into();
         (Body::empty(), Element::default())
     } else {
         read_xml(method, body).await?
     };
-    let listed = root.child("D:prop").into_iter().flat_map(|it| &it.children);
-    let requested = listed.map(|it| Element::named(&it.name).to_xml()).collect();
     let times = if method == DavMethod::PropPatch { TimePatch::of(&root)? } else { None };
-    Ok(Checked {
-        request: Request::from_parts(parts, body),
-        path,
-        writes,
-        intent,
-        requested,
-        times,
-    })
+    Ok(Checked { request: Request::from_parts(parts, body), path, writes, intent, times })
 }
 
 fn parse(url_path: &str) -> Result<DavPath, Refusal> {
@@ -151,7 +140,7 @@ fn destination(
     Ok(path)
 }
 
-/// The library ignores a condition that it cannot parse, and would overwrite the file.
+/// The library ignores some conditions that it cannot parse, and would overwrite the file.
 fn check_etags(headers: &HeaderMap) -> Result<(), Refusal> {
     let is_etag =
         |tag: &str| matches!(tag.trim().split('"').collect::<Vec<_>>()[..], ["" | "W/", _, ""]);
@@ -173,7 +162,7 @@ fn check_depth(headers: &mut HeaderMap) -> Result<(), Refusal> {
     Err(Refusal(Box::new(response.into_response())))
 }
 
-/// The library's parser expands entities and recurses without a limit.
+/// The library's parser expands entities.
 async fn read_xml(method: DavMethod, body: Body) -> Result<(Body, Element), Refusal> {
     let bytes = rhizome_http::wire::read(body, XML_BYTES_MAX).await;
     let bytes = bytes.ok_or_else(|| refuse(StatusCode::PAYLOAD_TOO_LARGE, "XML exceeds 64 KiB"))?;
