@@ -54,14 +54,10 @@ impl Saving {
 /// Another release may keep other rows; the number counts their versions within one.
 const RELEASE: &[u8] = concat!("saved index 4 of ", env!("CARGO_PKG_VERSION")).as_bytes();
 
-/// Names an index that was saved directly after pruning. Earlier releases must ignore it: they
-/// would take its mark, which is past the last segment, for lost data.
-const RELEASE_PRUNED: &[u8] = concat!("pruned index 4 of ", env!("CARGO_PKG_VERSION")).as_bytes();
-
 /// Its pages, behind what tells the log that they were made of from any other. The host seals them.
 pub fn pack(index: &SavedIndex, disk: &dyn Disk) -> Option<IndexSnapshot> {
     let mut header = Vec::new();
-    put_part(&mut header, if mark(index)?.offset == 0 { RELEASE_PRUNED } else { RELEASE });
+    put_part(&mut header, RELEASE);
     put_part(&mut header, &trace(index, disk)?);
     index.snapshot(header).ok()
 }
@@ -75,7 +71,7 @@ pub fn open(
 ) -> Option<SavedIndex> {
     let first = chunks.next()?;
     let mut packed = first.as_slice();
-    take_part(&mut packed).filter(|release| *release == RELEASE || *release == RELEASE_PRUNED)?;
+    take_part(&mut packed).filter(|release| *release == RELEASE)?;
     let made_of = take_part(&mut packed)?;
     let index = empty.read(packed, chunks)?;
     let end = mark(&index)?;

@@ -17,6 +17,8 @@ const MIGRATION_START: &str = "rhizome-migration 1 ";
 pub(super) const STEPS: &[Step<'static>] = &[
     // No data moves. The new number stops older programs, which would not see packed blocks.
     Step { from: 1, name: "allow packs", run: &|_, _| Ok(()) },
+    // No data moves. Older programs would misread what this one receives from its peers.
+    Step { from: 2, name: "require protocol 2", run: &|_, _| Ok(()) },
 ];
 
 /// The way from one version to the next.

@@ -42,7 +42,7 @@ fn a_new_folder_gets_its_files_and_opens_again() {
     let folder = parent.path().join("a/b");
     drop(StoreFolder::open(&folder).unwrap());
     assert_eq!(names(&folder), ["FORMAT", "LOCK", "index", "segments"]);
-    assert_eq!(read(&folder, "FORMAT"), include_str!("../../fixtures/FORMAT-2"));
+    assert_eq!(read(&folder, "FORMAT"), include_str!("../../fixtures/FORMAT-3"));
     let store = StoreFolder::open(&folder).unwrap();
     assert_eq!(store.path(), folder);
 }
@@ -61,21 +61,21 @@ fn a_second_opener_is_told_that_the_folder_is_in_use() {
 #[test]
 fn a_newer_folder_stays_untouched() {
     let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("FORMAT"), "rhizome-store 3\nwho knows\n").unwrap();
+    std::fs::write(folder.path().join("FORMAT"), "rhizome-store 4\nwho knows\n").unwrap();
     std::fs::write(folder.path().join("novelty"), "x").unwrap();
     let error = StoreFolder::open(folder.path()).unwrap_err();
-    assert!(matches!(error, FolderError::Newer { found: 3, known: 2, .. }), "{error:?}");
+    assert!(matches!(error, FolderError::Newer { found: 4, known: 3, .. }), "{error:?}");
     assert_eq!(names(folder.path()), ["FORMAT", "novelty"]);
-    assert_eq!(read(folder.path(), "FORMAT"), "rhizome-store 3\nwho knows\n");
+    assert_eq!(read(folder.path(), "FORMAT"), "rhizome-store 4\nwho knows\n");
 }
 
 #[test]
 fn a_folder_that_a_newer_program_was_bringing_forward_stays_untouched() {
-    let folder = folder_of(2);
-    std::fs::write(folder.path().join("MIGRATION"), "rhizome-migration 1 2 3 17\n").unwrap();
+    let folder = folder_of(3);
+    std::fs::write(folder.path().join("MIGRATION"), "rhizome-migration 1 3 4 17\n").unwrap();
     let before = names(folder.path());
     let error = StoreFolder::open(folder.path()).unwrap_err();
-    assert!(matches!(error, FolderError::Newer { found: 3, known: 2, .. }), "{error:?}");
+    assert!(matches!(error, FolderError::Newer { found: 4, known: 3, .. }), "{error:?}");
     assert_eq!(names(folder.path()), before);
 }
 
@@ -100,15 +100,19 @@ fn a_folder_killed_before_its_format_was_written_is_new() {
     std::fs::write(folder.path().join("LOCK"), "").unwrap();
     std::fs::write(folder.path().join("FORMAT.new"), "rhizome").unwrap();
     StoreFolder::open(folder.path()).unwrap();
-    assert_eq!(read(folder.path(), "FORMAT"), "rhizome-store 2\n");
+    assert_eq!(read(folder.path(), "FORMAT"), "rhizome-store 3\n");
 }
 
 #[test]
-fn a_folder_of_version_1_opens_as_version_2() {
-    let folder = folder_of(1);
-    assert_eq!(read(folder.path(), "FORMAT"), include_str!("../../fixtures/FORMAT-1"));
-    StoreFolder::open(folder.path()).unwrap();
-    assert_eq!(read(folder.path(), "FORMAT"), include_str!("../../fixtures/FORMAT-2"));
+fn a_folder_of_each_earlier_version_opens_as_version_3() {
+    let earlier =
+        [include_str!("../../fixtures/FORMAT-1"), include_str!("../../fixtures/FORMAT-2")];
+    for (version, format) in (1..).zip(earlier) {
+        let folder = folder_of(version);
+        assert_eq!(read(folder.path(), "FORMAT"), format);
+        StoreFolder::open(folder.path()).unwrap();
+        assert_eq!(read(folder.path(), "FORMAT"), include_str!("../../fixtures/FORMAT-3"));
+    }
 }
 
 #[test]

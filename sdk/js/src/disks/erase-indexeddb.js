@@ -33,7 +33,7 @@ export function afterErasing(storage, action) {
 
 /**
  * Ends the pod's handles in all tabs, and deletes it. New handles wait, and get an empty pod.
- * Fails without deleting anything if a tab keeps the pod open, as one with an older SDK does.
+ * Fails without deleting anything if a tab keeps the pod open.
  *
  * @param {string} pod
  * @param {() => Promise<void>} [close] Closes the caller's handle, or rejects to change nothing.

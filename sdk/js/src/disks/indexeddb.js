@@ -23,7 +23,7 @@ import { seal, unseal } from './sealed.js';
 
 export { done };
 
-const VERSION = 2;
+const VERSION = 3;
 const STORES = ['identity', 'names', 'parts', 'answers'];
 
 /** A replica with a larger journal moves to a worker. */
@@ -147,7 +147,7 @@ export class BrowserDisk extends Host {
       opening.onupgradeneeded = () => opening.transaction.abort();
       return done(opening).catch(() => Promise.reject(error));
     });
-    this.#stores = this.#database.version === VERSION ? [...STORES, ...BLOCK_STORES] : STORES;
+    this.#stores = this.#database.objectStoreNames.contains(BLOCK_STORES[0]) ? [...STORES, ...BLOCK_STORES] : STORES;
     // Whoever deletes the site's data need not wait for this page.
     this.#database.onversionchange = ({ newVersion }) => {
       this.#gone = newVersion === null ? cleared() : taken();
@@ -167,7 +167,7 @@ export class BrowserDisk extends Host {
     return done(opening);
   }
 
-  /** Earlier releases cannot read Blobs, so they need the current version. */
+  /** Version 1 has no Blobs. */
   get #isPaged() {
     return paging.isOn && this.#stores !== STORES;
   }

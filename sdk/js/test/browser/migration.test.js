@@ -45,19 +45,24 @@ function injectFault({ first, fault }) {
   };
 }
 
-/** Runs in the page. While upgrades are refused, the SDK writes version 1, with uploads in the journal. */
-async function enlarge() {
+/** Runs in the page: upgrades fail, as in a full storage, until `allowUpgrades` is called. */
+function refuseUpgrades() {
   const { open } = IDBFactory.prototype;
   IDBFactory.prototype.open = function (name, version) {
     const opening = open.call(this, name, version);
     queueMicrotask(() => opening.addEventListener('upgradeneeded', () => opening.transaction.abort()));
     return opening;
   };
+  globalThis.allowUpgrades = () => (IDBFactory.prototype.open = open);
+}
+
+/** Runs in the page. While upgrades are refused, the SDK writes version 1, with uploads in the journal. */
+async function enlarge() {
   globalThis.rhizome = await sdk.Rhizome.open('test');
   const file = await rhizome.uploadAttachment(new Uint32Array(300_000).map((_, at) => at));
   await rhizome.connect('org.example.test').doc('items/large').set({ n: 9, file });
   await rhizome.close();
-  IDBFactory.prototype.open = open;
+  globalThis.allowUpgrades();
   return (await indexedDB.databases()).map(({ version }) => version);
 }
 
@@ -82,6 +87,7 @@ async function migrate(browser, recorded, injection) {
   const profile = Object.assign(new Browser(), { site: browser.site, context: await browser.newContext() });
   const page = await profile.tab();
   await page.evaluate(async (all) => (await import('/test/compat/storage.js')).restore(all), recorded);
+  await page.evaluate(refuseUpgrades);
   assert.deepEqual(new Set(await page.evaluate(enlarge)), new Set([1]));
   await page.evaluate(async () => (await import('/src/disks/large.js')).markLarge('rhizome/test'));
   const body = `(${injectFault})(${JSON.stringify(injection)});${WORKER}`;
@@ -97,7 +103,10 @@ async function migrate(browser, recorded, injection) {
   return { hasFailed, results: during ? [during, after] : [after] };
 }
 
-for (const release of RELEASES) {
+/** The releases that wrote version 1. */
+const VERSION_1 = RELEASES.slice(0, RELEASES.indexOf('aaf5e505'));
+
+for (const release of VERSION_1) {
   const file = release === RELEASES[0] ? 'indexeddb.json.gz' : 'indexeddb-space.json.gz';
   test(`storage of ${release} survives each step of its migration`, { skip }, async (t) => {
     const [browser, recorded] = [await Browser.start(t), JSON.parse(gunzipSync(readFileSync(released(release, file))))];
@@ -105,7 +114,7 @@ for (const release of RELEASES) {
     assert.ok(expected.some((row) => row[0] === 'large'));
     assert.equal(expected.at(-1).settled, release === RELEASES[0], 'the space has unsent changes');
     // By default, the releases share the steps between them.
-    const [start, stride] = LONG ? [1, 1] : [1 + RELEASES.indexOf(release), RELEASES.length];
+    const [start, stride] = LONG ? [1, 1] : [1 + VERSION_1.indexOf(release), VERSION_1.length];
     for (const fault of ['kill', 'full']) {
       for (let first = start; ; first += stride) {
         const { hasFailed, results } = await migrate(browser, recorded, { first, fault });
@@ -137,15 +146,17 @@ async function recordVersion2() {
   return dump();
 }
 
-test('the fixture of version 2 opens, in a page and in a worker', { skip }, async (t) => {
+test('the fixture of version 2 opens in a page, in a worker and in a full storage', { skip }, async (t) => {
   const browser = await Browser.start(t);
   const tab = async () => Object.assign(new Browser(), { site: browser.site, context: await browser.newContext() }).tab();
   if (process.env.UPDATE_EXPECT) writeFileSync(FIXTURE, gzipSync(JSON.stringify(await (await tab()).evaluate(recordVersion2))));
   const hash = new Uint8Array(await crypto.subtle.digest('SHA-256', Buffer.from('seat 12'))).join();
-  for (const isLarge of [false, true]) {
+  for (const [place, version] of [['page', 3], ['worker', 3], ['full', 2]]) {
     const page = await tab();
     await page.evaluate(async (all) => (await import('/test/compat/storage.js')).restore(all), JSON.parse(gunzipSync(readFileSync(FIXTURE))));
-    if (isLarge) await page.evaluate(async () => (await import('/src/disks/large.js')).markLarge('rhizome/test'));
+    if (place === 'full') await page.evaluate(refuseUpgrades);
+    if (place === 'worker') await page.evaluate(async () => (await import('/src/disks/large.js')).markLarge('rhizome/test'));
     assert.deepEqual(await page.evaluate(readAll), [['one', 1, undefined, hash], { settled: true, damaged: false }]);
+    assert.equal(await page.evaluate(async () => (await indexedDB.databases()).find(({ name }) => name === 'rhizome/test').version), version);
   }
 });

@@ -450,7 +450,7 @@ test('a storage that fails, or is damaged', { skip }, async (t) => {
         identity.put(found, 'this');
       });
       await damage('names', 'names', (names) => names.clear());
-      (await done(indexedDB.open('rhizome/newer', 3))).close();
+      (await done(indexedDB.open('rhizome/newer', 4))).close();
       return [await refusal('keys'), await refusal('names'), await refusal('newer')];
     });
     const damaged = 'data-loss RZ-0301';
