@@ -131,20 +131,13 @@ impl Stored {
     fn change<T>(&mut self, identity: IdentityId, change: impl FnOnce(&mut Entries) -> T) {
         change(self.pins.entry(identity.to_string()).or_default());
         self.pins.retain(|_, entries| !entries.is_empty());
-        // An older release would delete the dated backups, or write to a pin that is only read.
-        let version = |it: &Entry| match (it.restored_ms, it.keep) {
-            (Some(_), _) => Self::VERSION,
-            (None, Some(_)) => 2,
-            (None, None) => Self::VERSION_MIN,
-        };
-        let versions = self.pins.values().flat_map(Entries::values).map(version);
-        self.version = versions.max().unwrap_or(Self::VERSION_MIN);
+        self.version = Self::VERSION;
     }
 }
 
 impl Default for Stored {
     fn default() -> Self {
-        Self { version: Self::VERSION_MIN, pins: BTreeMap::new() }
+        Self { version: Self::VERSION, pins: BTreeMap::new() }
     }
 }
 

@@ -22,7 +22,7 @@ pub(crate) const COLLECTION: &str = "social";
 const LINK_PATH: &str = "social/own";
 const KEYS: &str = "social-keys";
 const KEY_INFO: &[u8] = b"rhizome social key v1";
-/// Only a link with `moved_to` is written in version 2, which an older pod must not rewrite.
+/// Version 1 has no `moved_to`.
 const VERSION: u64 = 2;
 
 /// The connection between the documents and a hosted account.
@@ -147,7 +147,7 @@ fn decode<T: DeserializeOwned>(fields: Value) -> Result<T, ApiError> {
 }
 
 async fn set(identity: &Identity, path: &str, mut fields: Value) -> Result<(), ApiError> {
-    fields["version"] = if fields.get("moved_to").is_some() { VERSION } else { 1 }.into();
+    fields["version"] = VERSION.into();
     write(identity, rhizome_request::set(path, &fields, &Merge::All(false))?).await
 }
 

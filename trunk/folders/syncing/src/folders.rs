@@ -7,12 +7,11 @@ use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_home::json_file::JsonFile;
 use rhizome_node::Node;
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 /// The feature's state in a node.
 pub(crate) struct Folders {
-    pod: PathBuf,
     file: Arc<JsonFile<List>>,
     workers: Mutex<BTreeMap<Key, Arc<Worker>>>,
     /// Held while a folder is added or removed, so that the overlap check stays true.
@@ -22,7 +21,7 @@ pub(crate) struct Folders {
 impl Folders {
     pub fn open(pod: &Path) -> Self {
         let (workers, editing) = Default::default();
-        Self { pod: pod.to_owned(), file: Arc::new(JsonFile::open(pod)), workers, editing }
+        Self { file: Arc::new(JsonFile::open(pod)), workers, editing }
     }
 
     pub fn of(node: &Node) -> &Self {
@@ -51,12 +50,7 @@ impl Folders {
     /// Changes the list durably. Workers whose entry changed end their round early.
     pub fn change(&self, change: impl FnOnce(&mut Vec<Entry>)) -> Result<(), ApiError> {
         let before = self.list();
-        block_in_place(|| {
-            self.file.change(|list| {
-                change(&mut list.folders);
-                list.choose_version(&self.pod);
-            })
-        })?;
+        block_in_place(|| self.file.change(|list| list.change(change)))?;
         let after = self.list();
         for (key, worker) in lock(&self.workers).iter() {
             if before.get(*key) != after.get(*key) {

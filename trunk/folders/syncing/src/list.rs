@@ -60,7 +60,7 @@ pub(crate) struct Key(FileId);
 
 impl Default for List {
     fn default() -> Self {
-        Self { version: Self::VERSION_MIN, folders: Vec::new() }
+        Self { version: Self::VERSION, folders: Vec::new() }
     }
 }
 
@@ -77,18 +77,10 @@ impl List {
         self.folders.iter().find(|entry| entry.key == key)
     }
 
-    /// Chooses the oldest version that is safe. A release that reads only version 1 would sync
-    /// every directory both ways, would mix vaults, and would upload the pod's folder.
-    pub fn choose_version(&mut self, pod: &Path) {
-        let canonical = |path: &Path| {
-            rhizome_home::platform::real_path(path).unwrap_or_else(|_| path.to_owned())
-        };
-        let pod = canonical(pod);
-        let is_new = |it: &Entry| {
-            !it.mode.is_two_way() || it.separate_notes || pod.starts_with(canonical(&it.dir))
-        };
-        self.version =
-            if self.folders.iter().any(is_new) { Self::VERSION } else { Self::VERSION_MIN };
+    /// Changes the entries, which are then written in the current version.
+    pub fn change(&mut self, change: impl FnOnce(&mut Vec<Entry>)) {
+        change(&mut self.folders);
+        self.version = Self::VERSION;
     }
 
     /// The entry that `new` repeats, if any.
@@ -218,20 +210,13 @@ mod tests {
     }
 
     #[test]
-    fn version_2_is_written_only_while_an_entry_needs_it() {
+    fn a_changed_list_has_version_2() {
         let fixture = include_str!("../fixtures/folders-v2.json");
-        let mut list = List::read(fixture.as_bytes()).unwrap();
-        assert_eq!((list.folders[0].mode, list.folders[0].read_only), (Mode::UploadOnly, true));
-        list.choose_version(Path::new("/var/pod"));
+        let folders = List::read(fixture.as_bytes()).unwrap().folders;
+        assert_eq!((folders[0].mode, folders[0].read_only), (Mode::UploadOnly, true));
+        let mut list = List::read(FIXTURE.as_bytes()).unwrap();
+        list.change(|entries| *entries = folders);
         assert_eq!(serde_json::to_string_pretty(&list).unwrap(), fixture.trim_end());
-        list.folders.remove(0);
-        list.choose_version(Path::new("/var/pod"));
-        assert_eq!(list.version, 1);
-        list.choose_version(Path::new("/home/ana/pod"));
-        assert_eq!(list.version, 2);
-        list.folders[0].separate_notes = true;
-        list.choose_version(Path::new("/var/pod"));
-        assert_eq!(list.version, 2);
     }
 
     #[test]

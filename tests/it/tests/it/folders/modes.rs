@@ -1,16 +1,11 @@
 //! One-way directories, and directories that hold files which must not sync.
 
 use super::cache::{evicts_all, hosted, noise};
-use super::harness::{Device, Dir, FOLDER, conflict_copies, converge, single, unsynced_pair};
+use super::harness::{Dir, FOLDER, conflict_copies, converge, single, unsynced_pair};
 use super::losses::has_risks;
 use crate::spaces::eventually;
 use crate::support::World;
 use serde_json::{Value as Json, json};
-
-fn list_version(device: &Device) -> Json {
-    let text = std::fs::read_to_string(device.dir.join("folders.json")).unwrap();
-    serde_json::from_str::<Json>(&text).unwrap()["version"].take()
-}
 
 /// The paths that a status lists, each with whether it failed.
 fn skipped(status: &Json) -> Json {
@@ -45,7 +40,6 @@ async fn a_directory_joins_in_one_direction_and_changes_its_mode() {
     desk.eventually(&["wait"], |it| skipped(it) == json!([["own", false]])).await;
     assert_eq!(desk.files.tree(), before);
     assert_eq!(desk.add(&[])["folder"]["mode"], "send-only");
-    assert_eq!(list_version(&desk), 2);
 
     desk.add(&["--receive-only"]);
     converge(&[&laptop.files, &desk.files]).await;
@@ -57,7 +51,6 @@ async fn a_directory_joins_in_one_direction_and_changes_its_mode() {
 
     assert!(desk.add(&["--two-way"])["folder"]["mode"].is_null());
     laptop.files.receives("draft", "unsent").await;
-    assert_eq!(list_version(&desk), 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -120,5 +113,4 @@ async fn the_pods_own_folder_and_files_of_other_synchronizers_do_not_sync() {
     paths.sort_unstable();
     assert_eq!(paths, [".rhizomeignore", "data", "data/letter", "data/pod", "data/pod/planted"]);
     assert!(!pod.join("planted").exists());
-    assert_eq!(list_version(&laptop), 2);
 }
