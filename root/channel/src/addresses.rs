@@ -1,6 +1,7 @@
 //! Where devices say that they are reached (`docs/format/conversations.md`).
 
 use rhizome_block::{Version, kind};
+use rhizome_identity::DeviceId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -27,6 +28,9 @@ pub struct Addresses {
     /// Hardly anything fits into that any more: others should order.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub full: bool,
+    /// The devices of the identity that the sender has refused, because they need an update.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outdated: Vec<DeviceId>,
 }
 
 impl Addresses {

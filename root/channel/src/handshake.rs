@@ -2,14 +2,16 @@
 
 use crate::channel::{Channel, MESSAGE_BYTES_MAX};
 use crate::primitives::{Primitives, public_of};
-use rhizome_block::{CborError, Version, decode, encode, kind};
-use rhizome_identity::{DeviceId, Signature, SignatureError, SigningKeys, verify};
+use rhizome_block::{CborError, decode, encode, kind};
+use rhizome_identity::{
+    DeviceId, OtherProtocol, PROTOCOL, Signature, SignatureError, SigningKeys, verify,
+};
 use serde::{Deserialize, Serialize};
 use snow::{Builder, HandshakeState};
 use zeroize::Zeroizing;
 
 /// What is spoken (Noise, revision 34).
-const PROTOCOL: &str = "Noise_XX_25519_ChaChaPoly_SHA256";
+const PATTERN: &str = "Noise_XX_25519_ChaChaPoly_SHA256";
 
 /// Both sides hash this first, so that nothing else that speaks Noise is taken for a channel.
 const PROLOGUE: &[u8] = b"rhizome channel v1";
@@ -59,16 +61,25 @@ pub enum ChannelError {
         /// Who answered.
         found: DeviceId,
     },
+    /// The caller proved its key, and speaks another version of the protocol.
+    #[error("device {device} {protocol}")]
+    Protocol {
+        /// The caller.
+        device: DeviceId,
+        /// Which side needs an update.
+        protocol: OtherProtocol,
+    },
     /// A frame is, or claims to be, too long.
     #[error("frame is larger than {} bytes", crate::FRAME_BYTES_MAX)]
     TooLong,
 }
 
 /// The first message, which everybody can read.
-#[derive(Default, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 struct Call {
     k: ChannelKind,
-    v: Version<1>,
+    /// The protocol number. The other fields are the same in every protocol.
+    v: u32,
     name: String,
 }
 
@@ -90,7 +101,7 @@ impl Side {
     fn new(entropy: &[u8; 32], dials: bool) -> Self {
         let secret = Zeroizing::new(blake3::derive_key("rhizome 2026 channel static", entropy));
         let seed = blake3::derive_key("rhizome 2026 channel ephemeral", entropy);
-        let params = PROTOCOL.parse().expect("the protocol has a name that is known");
+        let params = PATTERN.parse().expect("the protocol has a name that is known");
         let builder = Builder::with_resolver(params, Box::new(Primitives::new(seed)));
         let built = builder.prologue(PROLOGUE).and_then(|one| one.local_private_key(&*secret));
         let noise = built.and_then(|one| match dials {
@@ -150,7 +161,7 @@ impl Dialling {
     #[must_use]
     pub fn begin(name: &str, expected: Option<DeviceId>, entropy: &[u8; 32]) -> (Self, Vec<u8>) {
         let mut side = Side::new(entropy, true);
-        let call = Call { name: name.to_owned(), ..Call::default() };
+        let call = Call { k: ChannelKind, v: PROTOCOL, name: name.to_owned() };
         let message = side.say(&encode(&call).expect("a call has a DAG-CBOR form"));
         (Self { side, expected }, message)
     }
@@ -174,17 +185,18 @@ impl Dialling {
 pub struct Called {
     side: Side,
     name: String,
+    other_protocol: Option<OtherProtocol>,
 }
 
 impl Called {
     /// Hears the first message.
     pub fn hear(message: &[u8], entropy: &[u8; 32]) -> Result<Self, ChannelError> {
         let mut side = Side::new(entropy, false);
-        let Call { name, .. } = decode(&side.hear(message)?)?;
+        let Call { name, v, .. } = decode(&side.hear(message)?)?;
         if name.len() > NAME_BYTES_MAX {
             return Err(ChannelError::TooLong);
         }
-        Ok(Self { side, name })
+        Ok(Self { side, name, other_protocol: OtherProtocol::of(v) })
     }
 
     /// What is wanted: it says whose key must answer.
@@ -193,23 +205,33 @@ impl Called {
         &self.name
     }
 
+    /// Present if the caller speaks another protocol. An answer then only learns its key.
+    #[must_use]
+    pub const fn other_protocol(&self) -> Option<OtherProtocol> {
+        self.other_protocol
+    }
+
     /// Answers with a device's key. Returns the message to send.
     #[must_use]
     pub fn answer(mut self, keys: &SigningKeys) -> (Answered, Vec<u8>) {
         let message = self.side.prove(ANSWERS, keys);
-        (Answered { side: self.side }, message)
+        (Answered { side: self.side, other_protocol: self.other_protocol }, message)
     }
 }
 
 /// The side that was called, until it knows who calls.
 pub struct Answered {
     side: Side,
+    other_protocol: Option<OtherProtocol>,
 }
 
 impl Answered {
     /// Takes the last message.
     pub fn finish(mut self, message: &[u8]) -> Result<Channel, ChannelError> {
-        let peer = self.side.learn(DIALS, message)?;
-        Ok(self.side.open(peer))
+        let device = self.side.learn(DIALS, message)?;
+        match self.other_protocol {
+            Some(protocol) => Err(ChannelError::Protocol { device, protocol }),
+            None => Ok(self.side.open(device)),
+        }
     }
 }

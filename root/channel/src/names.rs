@@ -17,8 +17,7 @@ pub const LINK_STREAM: u8 = 4;
 /// The stream of empty frames that say that somebody is there: a page sees no pings.
 pub const KEEPALIVE_STREAM: u8 = 7;
 
-/// The stream on which a device says whom it reaches. An earlier program skips a stream that it
-/// does not know, but ends a session in which it does not know a message.
+/// The stream on which a device says whom it reaches.
 pub const REACH_STREAM: u8 = 9;
 
 /// The stream on which devices exchange the encrypted addresses of their hosts, through a host.

@@ -2,7 +2,7 @@
 
 use crate::{Called, Channel, ChannelError, Dialling, FRAME_BYTES_MAX};
 use rhizome_block::{decode, encode};
-use rhizome_identity::{DeviceId, SigningKeys};
+use rhizome_identity::{DeviceId, OtherProtocol, SigningKeys};
 use serde_bytes::ByteBuf;
 
 fn keys(n: u8) -> SigningKeys {
@@ -87,11 +87,21 @@ fn heard_in_turn(n: usize, message: &[u8]) -> Result<(), ChannelError> {
 }
 
 #[test]
-fn the_handshake_of_version_1_is_what_it_was() {
+fn the_handshake_of_protocol_2_is_what_it_was() {
     let ([mut near, _], said) = open(None).unwrap();
     let mut said: Vec<ByteBuf> = said.into_iter().map(ByteBuf::from).collect();
     said.extend(near.seal(1, b"frame").unwrap().into_iter().map(ByteBuf::from));
-    let stored = rhizome_fixture::read("channel-v1.cbor", || encode(&said).unwrap());
+    let stored = rhizome_fixture::read("channel-v2.cbor", || encode(&said).unwrap());
     let stored: Vec<ByteBuf> = decode(&stored).unwrap();
     assert_eq!(stored, said);
+}
+
+#[test]
+fn a_caller_of_protocol_1_is_identified_and_gets_no_channel() {
+    let said: Vec<ByteBuf> = decode(include_bytes!("../fixtures/channel-v1.cbor")).unwrap();
+    let called = Called::hear(&said[0], &[2; 32]).unwrap();
+    assert_eq!(called.other_protocol(), Some(OtherProtocol::Older));
+    let error = called.answer(&keys(2)).0.finish(&said[2]).err().unwrap();
+    let caller = keys(1).device_id();
+    assert!(matches!(error, ChannelError::Protocol { device, .. } if device == caller), "{error}");
 }

@@ -12,6 +12,7 @@ mod key_file;
 mod keys;
 mod kit;
 pub mod link;
+mod protocol;
 mod words;
 
 pub use certificate::{
@@ -19,9 +20,9 @@ pub use certificate::{
     DeviceKind, NAME_SEALED_BYTES_MAX,
 };
 pub use control::space::{
-    EARLIER_REQUESTS_MAX, INVITES_MAX, Invite, MEMBER_DEVICES_MAX, MEMBERS_MAX, Member, MemberId,
-    PublicKeys, REQUESTS_MAX, RequestBody, Role, SPACE_DEVICES_MAX, SPACE_REQUEST_BYTES_MAX,
-    SpaceChange, SpaceRequest, SpaceRule, SpaceState,
+    INVITES_MAX, Invite, MEMBER_DEVICES_MAX, MEMBERS_MAX, Member, MemberId, PublicKeys,
+    REQUESTS_MAX, RequestBody, Role, SPACE_DEVICES_MAX, SPACE_REQUEST_BYTES_MAX, SpaceChange,
+    SpaceRequest, SpaceRule, SpaceState,
 };
 pub use control::{
     ADMIN_SIGNATURES, ADMINS_GUARDED, ADOPT_DEPTH_MAX, ADOPT_KEYS_BYTES_MAX, AddDevice, Admission,
@@ -42,4 +43,5 @@ pub use ids::{
 pub use key_file::{KeyFile, KeyFileError};
 pub use keys::{DeviceKeys, Signature, SignatureError, SigningKeys, verify};
 pub use kit::{KIT_CHECK_WORDS, KIT_CODE_CHARACTERS, KIT_WORDS, KeyId, KitError, RecoveryKit};
+pub use protocol::{OtherProtocol, PROTOCOL};
 pub use words::UnknownWord;

@@ -50,6 +50,8 @@ pub struct NetConfig {
     pub link_window_bytes: u32,
     /// How large a datagram path discovery may try. The default stays inside Ethernet.
     pub datagram_bytes_max: u16,
+    /// The protocol number to announce. Only tests change it, to play another version.
+    pub protocol: u32,
 }
 
 impl Default for NetConfig {
@@ -71,6 +73,7 @@ impl Default for NetConfig {
             stream_window_bytes: 4 << 20,
             link_window_bytes: 8 << 20,
             datagram_bytes_max: 1452,
+            protocol: rhizome_identity::PROTOCOL,
         }
     }
 }

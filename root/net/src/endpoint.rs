@@ -3,27 +3,28 @@
 //! It performs the mutual proof of device keys, tells by the dialled name which identity is meant,
 //! and keeps floods of handshakes within bounds. It leaves to others who is admitted.
 
+mod intake;
 mod tunnels;
+mod unidentified;
 
 use crate::address::ResolveError;
-use crate::admission::{Admission, Verdict};
+use crate::alpn;
 use crate::config::{NetConfig, SOCKET_BUFFER_BYTES};
 use crate::congestion::Closing;
 use crate::link::{Carrier, Link, LinkError};
 use crate::reset;
 use crate::tls::{Expect, KeyRing, Tls, device_in};
 use crate::tunnel::{TunnelError, TunnelUrl};
-use quinn::crypto::rustls::{HandshakeData, QuicClientConfig, QuicServerConfig};
+use intake::{Gate, Intake, Servers};
+use quinn::crypto::rustls::{HandshakeData, QuicClientConfig};
 use quinn::{ConnectionError, TransportErrorCode, VarInt};
-use rhizome_identity::DeviceId;
+use rhizome_identity::{DeviceId, OtherProtocol};
 use rustls_pki_types::CertificateDer;
 use std::fmt;
-use std::future::IntoFuture;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 use tokio::sync::mpsc;
-use tokio::task::JoinSet;
 use tunnels::Tunnels;
 
 /// How many finished handshakes may wait for [`Endpoint::accept`]. Further ones keep their
@@ -37,8 +38,11 @@ const CLOSE_WAIT: Duration = Duration::from_secs(2);
 /// answers for a name.
 const ALERT_ACCESS_DENIED: u8 = 49;
 
-/// The alert `no_application_protocol` (RFC 7301, section 3.2): it does not speak [`crate::ALPN`].
+/// The alert `no_application_protocol` (RFC 7301, section 3.2): the peer has protocol 1.
 const ALERT_NO_APPLICATION_PROTOCOL: u8 = 120;
+
+/// Closes a connection between two protocols. `docs/format/conversations.md` lists all codes.
+const OTHER_PROTOCOL_CODE: u32 = 6;
 
 /// Why an endpoint could not be bound.
 #[derive(Debug, thiserror::Error)]
@@ -80,11 +84,13 @@ pub enum ConnectError {
         /// The name.
         name: String,
     },
-    /// The peer speaks another version of the protocol, or is another program.
-    #[error("peer at {address} uses another protocol version or is not a Rhizome pod")]
+    /// The peer speaks another version of the protocol.
+    #[error("peer at {address} {protocol}")]
     Protocol {
         /// The address.
         address: SocketAddr,
+        /// Which side needs an update.
+        protocol: OtherProtocol,
     },
     /// The peer takes no further handshakes at the moment.
     #[error("{address} refused the connection")]
@@ -154,6 +160,8 @@ pub struct Incoming {
     pub peer: DeviceId,
     /// The link to it.
     pub link: Link,
+    /// Present if the peer was refused for its protocol. The link is then closed.
+    pub refused: Option<OtherProtocol>,
 }
 
 /// The endpoint of a process. Cloning is cheap; dropping the last clone closes all its links.
@@ -185,24 +193,17 @@ impl fmt::Debug for Endpoint {
 impl Endpoint {
     /// Binds the socket and begins to answer for the names in `ring`. Needs a tokio runtime.
     pub fn bind(config: NetConfig, ring: Arc<dyn KeyRing>) -> Result<Self, BindError> {
-        let tls = Tls::new();
+        let (tls, closing, listen) = (Tls::new(config.protocol), Closing::default(), config.listen);
         let server = tls.server(ring).map_err(|source| BindError::Tls { source })?;
-        let crypto = QuicServerConfig::try_from(server)
-            .expect("the algorithms of ring contain the one that QUIC begins with");
-        let closing = Closing::default();
-        let (listen, server) = (config.listen, config.server(crypto, &closing));
-        let (quinn, local) = open_socket(&config, listen, Some(server.clone()))
+        let servers = Servers::new(&config, server, &closing);
+        let (quinn, local) = open_socket(&config, listen, Some(servers.usual.clone()))
             .map_err(|source| BindError::Socket { listen, source })?;
         let (arrived, arrivals) = mpsc::channel(ARRIVALS_MAX);
-        let tunnels = Tunnels::new(server, &arrived);
+        let tunnels = Tunnels::new(servers.clone(), &arrived);
         let gate = Arc::new(Gate::new(&config));
-        let intake = Intake {
-            quinn: quinn.clone(),
-            gate: gate.clone(),
-            arrived,
-            handshake_timeout: config.handshake_timeout,
-            links_max: config.links_max,
-        };
+        let links_max = config.links_max;
+        let intake =
+            Intake { quinn: quinn.clone(), gate: gate.clone(), servers, arrived, links_max };
         tokio::spawn(intake.run());
         tracing::info!(%local, "listening");
         let dialling = config.transport(config.keep_alive, &closing);
@@ -266,6 +267,12 @@ impl Endpoint {
             Err(_) => return Err(ConnectError::Silent { address, after }),
         };
         let peer = proven_peer(&connection).expect("the handshake has checked the key");
+        let (_, selected) = handshake_data(&connection).expect("QUIC requires ALPN");
+        if let Some(protocol) = alpn::server_protocol(self.inner.config.protocol, &selected) {
+            // The server closes the connection once it has our key.
+            tokio::time::timeout(CLOSE_WAIT, connection.closed()).await.ok();
+            return Err(ConnectError::Protocol { address, protocol });
+        }
         tracing::debug!(%address, name, %peer, "connection opened");
         metrics::counter!("rhizome_net_links_opened_total", "side" => "dialled").increment(1);
         Ok(Link::new(connection, carrier, peer, name.to_owned()))
@@ -279,7 +286,7 @@ impl Endpoint {
     /// Handshakes under way that others began.
     #[must_use]
     pub fn handshakes(&self) -> u32 {
-        self.inner.gate.lock().in_progress()
+        self.inner.gate.in_progress()
     }
 
     /// Links that are open, both ways, and handshakes that have begun.
@@ -380,7 +387,7 @@ fn dial_error(
                 return ConnectError::UnknownName { address, name: name.to_owned() };
             }
             if close.error_code == TransportErrorCode::crypto(ALERT_NO_APPLICATION_PROTOCOL) {
-                return ConnectError::Protocol { address };
+                return ConnectError::Protocol { address, protocol: OtherProtocol::Older };
             }
         }
         _ => {}
@@ -394,140 +401,10 @@ fn proven_peer(connection: &quinn::Connection) -> Option<DeviceId> {
     device_in(keys.first()?).ok()
 }
 
-/// The name the other side has dialled.
-fn dialled_name(connection: &quinn::Connection) -> Option<String> {
-    connection.handshake_data()?.downcast::<HandshakeData>().ok()?.server_name
-}
-
-/// Counts handshakes for the intake and for whoever asks.
-struct Gate {
-    admission: Mutex<Admission>,
-    opened: Instant,
-}
-
-impl Gate {
-    fn new(config: &NetConfig) -> Self {
-        Self { admission: Mutex::new(Admission::new(config)), opened: Instant::now() }
-    }
-
-    fn lock(&self) -> std::sync::MutexGuard<'_, Admission> {
-        // Counting cannot panic half-way; a poisoned count is still a count.
-        self.admission.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn now_ms(&self) -> u64 {
-        u64::try_from(self.opened.elapsed().as_millis()).unwrap_or(u64::MAX)
-    }
-}
-
-/// The slot of one handshake; dropping it, however the handshake ends, frees it.
-struct Slot {
-    gate: Arc<Gate>,
-    address: IpAddr,
-    proven: bool,
-    completed: bool,
-}
-
-impl Drop for Slot {
-    fn drop(&mut self) {
-        let now_ms = self.gate.now_ms();
-        self.gate.lock().ended(now_ms, self.address, self.proven, self.completed);
-    }
-}
-
-/// Takes handshakes in, within bounds, and hands over those that succeed.
-struct Intake {
-    quinn: quinn::Endpoint,
-    gate: Arc<Gate>,
-    arrived: mpsc::Sender<Incoming>,
-    handshake_timeout: Duration,
-    links_max: usize,
-}
-
-impl Intake {
-    /// Runs until the endpoint is closed. Handshakes end with it.
-    async fn run(self) {
-        let mut handshakes = JoinSet::new();
-        loop {
-            tokio::select! {
-                arriving = self.quinn.accept() => match arriving {
-                    Some(arriving) => self.consider(arriving, &mut handshakes),
-                    None => return,
-                },
-                Some(_) = handshakes.join_next(), if !handshakes.is_empty() => {}
-            }
-        }
-    }
-
-    /// Lets a handshake begin, sends it away to prove its address, or refuses it.
-    fn consider(&self, arriving: quinn::Incoming, handshakes: &mut JoinSet<()>) {
-        let address = arriving.remote_address().ip();
-        let proven = arriving.remote_address_validated();
-        let full = self.quinn.open_connections() >= self.links_max;
-        let verdict = match full {
-            true => Verdict::Refuse,
-            false => self.gate.lock().consider(self.gate.now_ms(), address, proven),
-        };
-        match verdict {
-            Verdict::Accept => {
-                let slot = Slot { gate: self.gate.clone(), address, proven, completed: false };
-                let arrived = self.arrived.clone();
-                let timeout = self.handshake_timeout;
-                handshakes.spawn(shake_hands(arriving, Carrier::Udp, slot, arrived, timeout));
-            }
-            Verdict::Retry => {
-                count_handshake("retried");
-                // Fails only for who came back from a retry, and those were proven.
-                arriving.retry().ok();
-            }
-            Verdict::Refuse => {
-                count_handshake("refused");
-                tracing::debug!(%address, full, "handshake refused");
-                arriving.refuse();
-            }
-        }
-    }
-}
-
-fn count_handshake(outcome: &'static str) {
-    metrics::counter!("rhizome_net_handshakes_total", "outcome" => outcome).increment(1);
-}
-
-/// Performs one handshake and hands the link over.
-async fn shake_hands(
-    arriving: quinn::Incoming,
-    carrier: Carrier,
-    mut slot: Slot,
-    arrived: mpsc::Sender<Incoming>,
-    timeout: Duration,
-) {
-    let address = slot.address;
-    let connection = match tokio::time::timeout(timeout, arriving.into_future()).await {
-        Ok(Ok(connection)) => connection,
-        Ok(Err(error)) => {
-            count_handshake("failed");
-            tracing::debug!(%address, %error, "handshake failed");
-            return;
-        }
-        Err(_) => {
-            count_handshake("timed-out");
-            tracing::debug!(%address, "handshake timed out");
-            return;
-        }
-    };
-    let peer = proven_peer(&connection).expect("the handshake has checked the key");
-    let name = dialled_name(&connection).expect("without a name there is no key to answer with");
-    slot.completed = true;
-    count_handshake("completed");
-    metrics::counter!("rhizome_net_links_opened_total", "side" => "accepted").increment(1);
-    tracing::debug!(%address, name, %peer, "connection accepted");
-    let link = Link::new(connection, carrier, peer, name.clone());
-    tokio::select! {
-        room = arrived.reserve() => if let Ok(room) = room {
-            room.send(Incoming { name, peer, link });
-        },
-        _ = link.closed() => {}
-    }
+/// The server name and the ALPN name of a completed handshake.
+fn handshake_data(connection: &quinn::Connection) -> Option<(Option<String>, Vec<u8>)> {
+    let data = connection.handshake_data()?.downcast::<HandshakeData>().ok()?;
+    Some((data.server_name, data.protocol?))
 }
 
 #[cfg(test)]

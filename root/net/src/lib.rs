@@ -9,6 +9,7 @@
 
 mod address;
 mod admission;
+mod alpn;
 mod cable;
 mod config;
 mod congestion;
@@ -37,7 +38,7 @@ pub use lan::{Announcement, Found, Lan, LanError, Sightings};
 pub use link::{Carrier, Link, LinkError};
 pub use meter::{Meter, Pacer, Pause, SLICE_BYTES, Usage};
 pub use socket::listen_tcp;
-pub use tls::{ALPN, Expect, KeyRing, crypto_provider};
+pub use tls::{Expect, KeyRing, crypto_provider};
 pub use tunnel::{
     TUNNEL_BUFFER_BYTES, TUNNEL_MESSAGE_BYTES_MAX, TUNNEL_PATH, TunnelError, TunnelUrl,
 };

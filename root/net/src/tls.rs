@@ -4,6 +4,7 @@
 //! one it expects; the side that is dialled learns a key and leaves the rest to others. No name, no
 //! authority, no date and no chain is involved, hence nothing of X.509.
 
+use crate::alpn;
 use ed25519_dalek::{SigningKey, VerifyingKey};
 use rhizome_identity::DeviceId;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -20,9 +21,6 @@ use rustls_pki_types::{
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 use zeroize::Zeroizing;
-
-/// The protocol both sides must name in the handshake: the version of everything on the wire.
-pub const ALPN: &[u8] = b"rhizome/1";
 
 /// The cryptography of all TLS connections.
 #[must_use]
@@ -84,12 +82,13 @@ fn certified(seed: &[u8; 32]) -> Result<Arc<CertifiedKey>, Error> {
 /// Makes TLS configurations that share one set of algorithms.
 #[derive(Clone, Debug)]
 pub(crate) struct Tls {
+    protocol: u32,
     provider: Arc<CryptoProvider>,
 }
 
 impl Tls {
-    pub(crate) fn new() -> Self {
-        Self { provider: Arc::new(crypto_provider()) }
+    pub(crate) fn new(protocol: u32) -> Self {
+        Self { protocol, provider: Arc::new(crypto_provider()) }
     }
 
     /// The side that is dialled: answers with the key of the name, wants a key, takes any.
@@ -98,7 +97,7 @@ impl Tls {
             .with_protocol_versions(&[&TLS13])?
             .with_client_cert_verifier(Arc::new(AnyDevice { provider: self.provider.clone() }))
             .with_cert_resolver(Arc::new(ByName { ring }));
-        config.alpn_protocols = vec![ALPN.to_vec()];
+        config.alpn_protocols = alpn::accepted(self.protocol);
         // Every link proves both keys again: no tickets, no sessions, no early data.
         config.send_tls13_tickets = 0;
         config.session_storage = Arc::new(NoServerSessionStorage {});
@@ -120,7 +119,7 @@ impl Tls {
             .with_client_cert_resolver(Arc::new(AlwaysResolvesClientRawPublicKeys::new(
                 certified(seed)?,
             )));
-        config.alpn_protocols = vec![ALPN.to_vec()];
+        config.alpn_protocols = alpn::offered(self.protocol);
         config.resumption = Resumption::disabled();
         Ok((config, expected))
     }

@@ -182,7 +182,7 @@ impl Client {
         if self.is_idle_talk(&asked) {
             return Ok(AppendEntriesResponse::Success);
         }
-        let (last, rests) = (asked.places.last().copied().flatten(), asked.rests);
+        let last = asked.places.last().copied().flatten();
         let at = match self.under_way.like(&asked) {
             Some(at) => at,
             None => {
@@ -192,12 +192,7 @@ impl Client {
                 self.under_way.begin(asked, reply)
             }
         };
-        let answered = self.under_way.answer(at).await;
-        if rests && matches!(answered, Err(CallError::Refused(_))) {
-            // An older program knows no rest, and would hear no heartbeat any more.
-            self.shared.stir();
-        }
-        let (sent, reply) = answered?;
+        let (sent, reply) = self.under_way.answer(at).await?;
         let answer =
             self.judge(&sent, last, &reply.answer).map_err(|error| self.refuse(device, error))?;
         self.count(&sent, reply.acks).map_err(|error| self.refuse(device, error))?;

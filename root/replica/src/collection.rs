@@ -84,11 +84,6 @@ impl Releases {
         ids.iter().any(|id| self.stored[id].sets.contains(set))
     }
 
-    /// Whether a release that only builds of support level 3 read names `set`.
-    pub(crate) fn names_as_attachment(&self, set: &Cid) -> bool {
-        self.stored.values().any(|one| one.is_of_attachments() && one.sets.contains(set))
-    }
-
     /// The order index up to which a host may have pruned. Cancelled releases count too.
     pub(crate) fn pruned_up_to(&self) -> Option<u64> {
         self.stored.values().filter(|one| one.forgets).map(|one| one.seen.i).max()

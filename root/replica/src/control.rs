@@ -7,7 +7,6 @@
 //!
 //! - `open`: loading the control log from the index
 //! - `command`: changes of the identity that a user or the pod requests
-//! - `fold_upgrade`: the switch to the newest merge rules
 //! - `genesis`: founding an identity
 //! - `recovery`: records signed by the recovery kit
 //! - `voters`: the voters of each generation
@@ -23,7 +22,6 @@
 
 pub(crate) mod command;
 pub(crate) mod fences;
-pub(crate) mod fold_upgrade;
 pub(crate) mod genesis;
 pub(crate) mod losing_branch;
 pub(crate) mod lost_removal;

@@ -4,7 +4,6 @@ use crate::checkpoints::base_parts::BasePart;
 use crate::checkpoints::log_tail::{LogTail, LogTailKind};
 use crate::keys::{AdoptedKeys, AdoptedKeysKind};
 use crate::order::past_groups::PastGroups;
-use crate::peers::support::Statement;
 use crate::seals::call::SealCall;
 use crate::{
     Base, BaseKind, BaseLog, ControlHead, Evidence, EvidenceKind, Fork, Hello, Lie, Manifest,
@@ -103,6 +102,7 @@ fn messages() -> Vec<(&'static str, Message)> {
         ("kept", Message::Kept { pins }),
         ("declined", Message::Declined { pins: vec![cid(b"manifest")] }),
         ("lacks", Message::Lacks { cids: vec![cid(b"block")] }),
+        ("compare", Message::Compare),
         ("set-digests", Message::Sets(crate::SetMessage::Digests(bytes(&[7; 32])))),
         ("set-split", Message::Sets(crate::SetMessage::Split(vec![crate::SetRange::HELD]))),
         ("set-list", Message::Sets(set_list())),
@@ -113,15 +113,6 @@ fn messages() -> Vec<(&'static str, Message)> {
 fn set_list() -> crate::SetMessage {
     let (held, known) = (vec![cid(b"manifest")], vec![cid(b"listed")]);
     crate::SetMessage::List { ranges: vec![crate::SetRange::KNOWN], held, known }
-}
-
-#[test]
-fn a_support_statement_reads_back() {
-    let bytes = check("support-v4.cbor", &Statement::sign(&keys(), 1).to_bytes());
-    let read: Statement = decode(&bytes).unwrap();
-    assert!(read.is_authentic());
-    assert_eq!((read.author, read.level), (keys().device_id(), 1));
-    assert!(matches!(Seal::read(&bytes), Err(SealError::Version { version: 4 })));
 }
 
 #[test]

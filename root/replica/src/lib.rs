@@ -96,7 +96,6 @@ pub use peers::message::{
     ControlHead, Hello, MESSAGE_BYTES_MAX, Message, MessageError, MessageKind, Part,
 };
 pub use peers::set_digests::{SetMessage, SetRange};
-pub use peers::support::{Feature, SUPPORT_LEVEL};
 pub use peers::verified_run::{RunKey, VerifiedRun};
 pub use pins::cache::plan::{CachePlan, CachePolicy, CacheStamp, CacheView};
 pub use pins::cache::{CacheChange, VisitSet, held_file_sets, listed_file_sets};

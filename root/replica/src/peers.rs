@@ -11,11 +11,8 @@
 //! - `backlogs`: one source for a long backlog
 //! - `checkpoint_positions`: where order messages to a host end
 //! - `offers`: which pin sets a peer is offered, and when
-//! - `older_peers`: a flat manifest for a peer that cannot read trees
-//! - `outdated`: devices that cannot enforce write rules
 //! - `reach`: which devices are reachable through which peer
 //! - `set_digests`: comparing the sets of two devices without listing them
-//! - `support`: which optional formats each device can read
 //! - `verified_run`: runs that the driver verified on another thread
 
 pub(crate) mod backlogs;
@@ -24,11 +21,8 @@ pub(crate) mod hello;
 pub(crate) mod log_sources;
 pub(crate) mod message;
 pub(crate) mod offers;
-pub(crate) mod older_peers;
-mod outdated;
 pub(crate) mod reach;
 pub(crate) mod set_digests;
-pub(crate) mod support;
 pub(crate) mod verified_run;
 
 use crate::checkpoints::bootstrap::send_base;
@@ -38,12 +32,10 @@ use crate::order::{ENTRIES_MAX, Role};
 use crate::peers::backlogs::{Backlog, Standby};
 use crate::peers::checkpoint_positions::CheckpointPositions;
 use crate::peers::offers::Offers;
-use crate::peers::older_peers::Probe;
 use crate::peers::set_digests::{COMPARED_SETS_MIN, SetExchange};
-use crate::peers::support::Support;
 use crate::pins::fetch::Pace;
 use crate::{
-    Access, CloseReason, ControlHead, Effect, Hello, Io, Logs, Membership, Message, Order, Queue,
+    CloseReason, ControlHead, Effect, Hello, Io, Logs, Membership, Message, Order, Queue,
     ReplicaKeys, Result, WANT_MAX,
 };
 use rhizome_block::planted::{Bug, planted};
@@ -133,8 +125,6 @@ pub(crate) struct Peer {
     pub base_sent: bool,
     /// How blocks of sets come from it.
     pub pace: Pace,
-    /// Whether it needs a flat manifest to start from a checkpoint.
-    pub probe: Probe,
     /// Blocks it was asked for, to see whether it has them.
     pub audited: BTreeSet<Cid>,
     /// Whom it said that it reaches.
@@ -172,7 +162,6 @@ impl Peer {
             losing_records_sent: false,
             base_sent: false,
             pace: Pace::FIRST,
-            probe: Probe::Unused,
             audited: BTreeSet::new(),
             reaches: BTreeSet::new(),
             reached_order: 0,
@@ -193,8 +182,6 @@ impl Peer {
 pub(crate) struct Peers {
     device: DeviceId,
     peers: BTreeMap<DeviceId, Peer>,
-    /// Which optional formats the devices can read.
-    support: Support,
     checkpoint_positions: CheckpointPositions,
     /// The peer that last sent new events of each log.
     log_sources: BTreeMap<LogId, DeviceId>,
@@ -213,11 +200,10 @@ pub(crate) struct Peers {
 }
 
 impl Peers {
-    pub(crate) fn open(device: DeviceId, access: &Access) -> Result<Self> {
-        Ok(Self {
+    pub(crate) fn new(device: DeviceId) -> Self {
+        Self {
             device,
             peers: BTreeMap::new(),
-            support: Support::open(access)?,
             checkpoint_positions: CheckpointPositions::default(),
             log_sources: BTreeMap::new(),
             last_heads: BTreeMap::new(),
@@ -226,7 +212,7 @@ impl Peers {
             is_disk_full: false,
             has_timer: false,
             compared_sets_min: COMPARED_SETS_MIN,
-        })
+        }
     }
 
     pub(crate) fn device(&self) -> DeviceId {

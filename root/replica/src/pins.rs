@@ -27,8 +27,8 @@ use crate::pins::remote::take_list;
 use crate::pins::requests::Requests;
 use crate::rows::{self, BlockRow, space};
 use crate::{
-    Access, Batch, CloseReason, Effect, Feature, Io, Manifest, ManifestNode, Membership, Message,
-    Outcome, PIN_BLOCKS_MAX, Peers, PinPurpose, Releases, Result, Ticket,
+    Access, Batch, CloseReason, Effect, Io, Manifest, ManifestNode, Membership, Message, Outcome,
+    PIN_BLOCKS_MAX, Peers, PinPurpose, Releases, Result, Ticket,
 };
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Codec};
 use rhizome_identity::DeviceId;
@@ -204,14 +204,9 @@ impl Transfers {
     }
 
     /// Requests the blocks that are still wanted from a peer that has just connected.
-    pub(crate) fn want_again(
-        &mut self,
-        peers: &Peers,
-        device: DeviceId,
-        effects: &mut Vec<Effect>,
-    ) {
+    pub(crate) fn want_again(&mut self, device: DeviceId, effects: &mut Vec<Effect>) {
         let cids: Vec<Cid> = self.wanted.iter().copied().take(WANT_MAX).collect();
-        if HAS_CACHE && peers.supports(&device, Feature::FileSets) {
+        if HAS_CACHE {
             self.requests.send_idle(device, cids.into_iter(), effects);
         } else if !cids.is_empty() {
             effects.push(Effect::Send(device, Message::WantBlocks { cids }));
@@ -347,9 +342,7 @@ pub(crate) fn send_blocks(
     if lacking.is_empty() {
         return Ok(());
     }
-    if peers.supports(&device, Feature::FileSets) {
-        io.send(device, Message::Lacks { cids: lacking.clone() });
-    }
+    io.send(device, Message::Lacks { cids: lacking.clone() });
     peers.withdraw_offers(members, releases, io, device, &lacking)
 }
 
@@ -371,10 +364,6 @@ pub fn read_block(access: &Access, cid: &Cid) -> Result<Option<Vec<u8>>> {
 
 pub(crate) fn with_root(access: &Access, manifest: Manifest) -> Result<Manifest> {
     manifest.with_root(&mut |cid| read_block(access, cid))
-}
-
-pub(crate) fn can_send_manifest(peers: &Peers, device: &DeviceId, manifest: &Manifest) -> bool {
-    !manifest.is_tree() || peers.supports(device, Feature::ManifestTree)
 }
 
 /// Sets by the names of their manifests, each with the peers that acknowledged it.

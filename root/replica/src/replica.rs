@@ -68,7 +68,7 @@ impl Replica {
         Ok(Self {
             order: Order::open(&members, access, &row)?,
             logs: Logs::open(&keys, &members, access)?,
-            peers: Peers::open(keys.device(), access)?,
+            peers: Peers::new(keys.device()),
             forks: Forks::open(access)?,
             damage: Damage::open(access)?,
             seals: Seals::open(access)?,

@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 /// First bytes of keys: 0x01 to 0x0f and 0x18 to 0x1f belong to `root`, those between to the
-/// documents (`docs/format/index.md`).
+/// documents (`docs/format/index.md`). Stored indexes may have obsolete rows under 0x1f.
 pub mod space {
     /// How far the segments are folded into the index (kept by the driver).
     pub const MARK: u8 = 0x01;
@@ -40,8 +40,6 @@ pub mod space {
     pub const MANIFEST_NODE: u8 = 0x1c;
     /// A set that a peer holds.
     pub const KEPT: u8 = 0x0b;
-    /// The support statement of another device.
-    pub const SUPPORT: u8 = 0x1f;
     /// Raft log and votes (kept by the driver).
     pub const RAFT: u8 = 0x0c;
     /// The last event of each log that a checkpoint stands for.

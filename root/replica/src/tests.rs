@@ -28,7 +28,6 @@ mod repair;
 mod seal;
 mod set_digests;
 mod sharing;
-mod support;
 mod thief;
 pub(crate) mod world;
 
@@ -139,8 +138,7 @@ fn a_replica_opened_again_from_rows_or_from_blocks_alone_is_the_same() {
     world.settle();
     for keep_rows in [true, false] {
         let before = world.nodes[phone].replica.status();
-        let mut rows = world.rows(phone);
-        rows.retain(|(key, _)| keep_rows || key[0] != crate::space::SUPPORT);
+        let rows = world.rows(phone);
         world.reopen(phone, keep_rows);
         let after = world.nodes[phone].replica.status();
         assert_eq!((after.applied, after.end), (before.applied, before.end), "rows: {keep_rows}");

@@ -96,8 +96,10 @@ export interface Status {
   damaged: boolean;
   /** There if a reform went on from before the history that this device has: it hears nothing new until it is linked again. */
   overruled?: true;
-  /** Present if this version of the SDK is too old to apply further changes. */
+  /** Present if this version of the SDK is too old to sync, or to apply further changes. */
   outdated?: true;
+  /** The names of the devices and hosts that need an update to sync with this one, if there are any. */
+  outdatedPeers?: string[];
   /** Present while the host refuses new attachments, or all writes, because the quota is used up. */
   hostFull?: true;
 }

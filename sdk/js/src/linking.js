@@ -6,6 +6,7 @@ import { RhizomeError, told } from './error.js';
 import { soon } from './isolated.js';
 import { devServer } from './neighbours.js';
 import { localNetworkCheck } from './platform/local-network.js';
+import { otherProtocol, peerRefusal } from './protocol.js';
 import { loadReplica } from './wasm.js';
 
 /** Where a pod on this computer listens. */
@@ -99,7 +100,9 @@ class Linking {
     if (this.#isOver) return;
     let socket;
     try {
-      socket = openSocket(this.address, () => {
+      socket = openSocket(this.address, (_, code) => {
+        const protocol = otherProtocol(code);
+        if (protocol) this.#finish.reject(peerRefusal(this.address, protocol));
         this.#checkPermission?.().catch(this.#finish.reject);
         // The time in which this computer slept does not count.
         const hasSlept = Date.now() - this.#endedMs > 3 * SILENCE_MS;

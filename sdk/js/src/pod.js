@@ -6,6 +6,7 @@ import { closed, errorJson, refusal, told } from './error.js';
 import { Fairness } from './fair.js';
 import { GroupCommit, mayLinger } from './group-commit.js';
 import { soon } from './isolated.js';
+import { otherProtocol } from './protocol.js';
 import { parse } from './values.js';
 import { loadReplica } from './wasm.js';
 
@@ -334,8 +335,10 @@ export class Pod {
 
   #connect(device, address) {
     const line = this.line((replica) => replica.dial(device));
-    const closed = (socket) => {
+    const closed = (socket, code) => {
       line.closed(socket);
+      const protocol = otherProtocol(code);
+      if (protocol) this.#take((replica) => replica.refusedBy(device, protocol));
       this.#forgetIfReplaced(device);
     };
     const told = { ...line, closed, despaired: () => this.#tellStandings() };

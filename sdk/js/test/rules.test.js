@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import * as firestore from '../src/firestore/index.js';
-import { Rhizome } from '../src/index.js';
 import * as storage from '../src/storage/index.js';
 import { testCluster } from '../src/test/index.js';
 import { skip } from './native.js';
@@ -82,28 +81,4 @@ test('with a pod and a host', { skip }, async (t) => {
     await assert.rejects(storage.deleteObject(other), unauthorized);
     await storage.deleteObject(own);
   });
-});
-
-const release = process.env.RHIZOME_RELEASE_SDK;
-
-test('the released SDK stops at the switch, and syncs after its update', { skip: skip || (!release && 'RHIZOME_RELEASE_SDK is not set') }, async (t) => {
-  const [{ ana, invite, onPod }, folder] = [await hostedTrip(t), join(root, 'ben')];
-  const old = await (await import(join(release, 'src/index.js'))).Rhizome.open(folder);
-  t.after(() => old.close());
-  const space = await old.spaces.join(await invite(), { memberName: 'Ben' });
-  const [db, request] = [space.connect(APP), { space: 'Trip', app: APP, rules: { notes: OWN } }];
-  await assert.rejects(ana.ask('space.rules.set', request), { id: 'RZ-0210', message: /Ben/ });
-  await ana.ask('space.rules.set', { ...request, force: true });
-  await ana.ask('data.set', { ...PLAN, path: 'open/after', fields: {}, wait: 'committed' });
-  await eventually(async () => (await space.status()).connected, false);
-  await db.doc(PLAN.path).set({ body: 'forged' });
-  await db.doc('notes/own').set({ uid: space.member });
-  assert.equal(await dataOf(db, 'open/after'), undefined);
-  await old.close();
-
-  const updated = await Rhizome.open(folder);
-  t.after(() => updated.close());
-  const now = (await updated.spaces.open('Trip')).connect(APP);
-  await eventually(() => onPod({ path: 'notes/own' }), { uid: space.member });
-  await eventually(() => Promise.all([dataOf(now, 'open/after'), dataOf(now), onPod()]), [{}, { body: 'Rome' }, { body: 'Rome' }]);
 });

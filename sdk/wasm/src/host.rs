@@ -383,6 +383,15 @@ impl HostReplica {
         self.with(|replica, clock| replica.hang_up(clock, link))
     }
 
+    /// A device has closed a connection with the number of its protocol.
+    #[wasm_bindgen(js_name = refusedBy)]
+    pub fn refused_by(&mut self, device: &str, protocol: u32) -> std::result::Result<(), JsValue> {
+        self.with(|replica, _| {
+            device.parse().into_iter().for_each(|it| replica.refused_by(it, protocol));
+            Ok(())
+        })
+    }
+
     /// What to do with a connection next, once everything before it is durable.
     pub fn outgoing(&mut self) -> Option<HostOutgoing> {
         self.lock().outgoing().map(|outgoing| match outgoing {

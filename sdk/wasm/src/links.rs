@@ -9,7 +9,7 @@ use rhizome_channel::{
     REACH_STREAM, SESSION_STREAM, is_websocket, server_name,
 };
 use rhizome_engine::Work;
-use rhizome_identity::{ControlState, DeviceId};
+use rhizome_identity::{ControlState, DeviceId, OtherProtocol};
 use rhizome_replica::{Effect, Input, Message};
 use rhizome_signup::relay::RELAY_STREAM;
 use rhizome_space::Presence;
@@ -51,6 +51,10 @@ pub struct Links {
     advertised: BTreeMap<DeviceId, Vec<String>>,
     /// How much of the presence table each peer's current connection has carried.
     presence_cursors: BTreeMap<DeviceId, u64>,
+    /// The devices that refused the last connection for its protocol.
+    refusals: BTreeMap<DeviceId, OtherProtocol>,
+    /// The outdated devices that each peer last reported.
+    reported: BTreeMap<DeviceId, Vec<DeviceId>>,
     /// An [`Addresses`] frame for each new connection. Only the dev server's replicas have one.
     pub(crate) advertisement: Option<Vec<u8>>,
 }
@@ -103,6 +107,13 @@ impl Links {
     /// The addresses that a peer has advertised since the replica was opened.
     pub fn advertised(&self, device: &DeviceId) -> &[String] {
         self.advertised.get(device).map_or(&[], Vec::as_slice)
+    }
+
+    /// How the protocol of a device differs, by its own refusal or a connected peer's report.
+    pub fn other_protocol(&self, device: &DeviceId) -> Option<OtherProtocol> {
+        let mut reports = self.reported.iter().filter(|(peer, _)| self.to(peer).is_some());
+        let is_reported = reports.any(|(_, outdated)| outdated.contains(device));
+        self.refusals.get(device).copied().or(is_reported.then_some(OtherProtocol::Older))
     }
 
     /// Sends each live peer the presence values that it lacks.
@@ -220,6 +231,7 @@ impl Replica {
     ) -> Result<(), ApiError> {
         let (device, opened) = (channel.peer(), channel.open(bytes));
         self.links.stages.insert(link, Stage::Open(channel));
+        self.links.refusals.remove(&device);
         self.transfers.note_packet(bytes.len());
         let message = match opened {
             Ok(None) => return Ok(()),
@@ -291,9 +303,28 @@ impl Replica {
         let each = all.flat_map(|(of, all)| all.into_iter().map(move |at| (of.clone(), at)));
         self.links.addresses =
             each.filter(|(_, at)| is_websocket(at)).take(ADDRESSES_MAX).collect();
+        self.links.reported.insert(*device, told.outdated);
         self.links.advertised.insert(*device, advertised);
         self.note_quota(*device, told.full);
         self.spaces.invalidate();
+    }
+
+    /// Notes that a device closed a connection because it speaks the protocol of this `number`.
+    pub fn refused_by(&mut self, device: DeviceId, number: u32) {
+        self.links.refusals.extend(OtherProtocol::of(number).map(|protocol| (device, protocol)));
+    }
+
+    /// The live devices that cannot sync with this one, because they speak this other protocol.
+    pub(crate) fn peers_with(&self, protocol: OtherProtocol) -> Vec<DeviceId> {
+        let replica = self.engine().replica();
+        let live = replica.control().state().devices().filter(|(_, it)| it.is_live());
+        let differs = |id: &DeviceId| self.links.other_protocol(id) == Some(protocol);
+        let is_apart = |id: &DeviceId| {
+            *id != self.device()
+                && !replica.is_peer_ready(id)
+                && !replica.relayed().contains_key(id)
+        };
+        live.map(|(id, _)| id).filter(differs).filter(is_apart).collect()
     }
 
     /// Pairs of a device and where a WebSocket reaches it, that others told since this was asked.

@@ -2,7 +2,7 @@
 
 use crate::replica::Replica;
 use rhizome_engine::{Opened, device_name};
-use rhizome_identity::Capability;
+use rhizome_identity::{Capability, OtherProtocol};
 use rhizome_replica::LogStatus;
 use serde_json::{Value as Json, json};
 
@@ -15,6 +15,7 @@ impl Replica {
         let replica = self.engine.replica();
         let (status, relayed) = (replica.status(), replica.relayed());
         let live = replica.control().state().devices().filter(|(_, device)| device.is_live());
+        let outdated = self.peers_with(OtherProtocol::Older);
         let devices = live.map(|(id, device)| {
             let is_direct = replica.is_peer_ready(&id);
             json!({
@@ -25,6 +26,7 @@ impl Replica {
                 "admin": device.certificate.may(Capability::Admin),
                 "trusted": device.holds_keys(),
                 "connected": is_direct || relayed.contains_key(&id),
+                "needs_update": outdated.contains(&id),
             })
         });
         let own = status.logs.iter().filter(|log| log.log.author == self.device());

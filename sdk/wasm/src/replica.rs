@@ -18,7 +18,8 @@ use crate::watches::Watches;
 use rhizome_api::{ApiError, Problem};
 use rhizome_engine::{Done, Engine, Work};
 use rhizome_identity::{
-    DeviceId, DeviceKeys, DeviceKind, Genesis, IdentityId, KeyFile, RecoveryKit, SigningKeys,
+    DeviceId, DeviceKeys, DeviceKind, Genesis, IdentityId, KeyFile, OtherProtocol, RecoveryKit,
+    SigningKeys,
 };
 use rhizome_log::Overlay;
 use rhizome_replica::{Access, Effect, Founding, Input, Tick, Ticket, found};
@@ -43,7 +44,7 @@ pub struct Founded {
 }
 
 /// How a device stands to the others of its identity.
-#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
+#[derive(Clone, Debug, Eq, PartialEq, Serialize)]
 pub struct Standing {
     /// Whether what is written now can soon be confirmed by the devices that decide.
     pub connected: bool,
@@ -67,6 +68,9 @@ pub struct Standing {
     /// Whether this version is too old to apply further changes.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub outdated: bool,
+    /// The names of the devices and hosts that need an update to sync with this one.
+    #[serde(rename = "outdatedPeers", skip_serializing_if = "Vec::is_empty")]
+    pub outdated_peers: Vec<String>,
     /// Whether the host refuses new data, because the quota is used up.
     #[serde(rename = "hostFull", skip_serializing_if = "std::ops::Not::not")]
     pub host_full: bool,
@@ -209,7 +213,12 @@ impl Replica {
             damaged: self.has_given_up || self.store.met_damage() || self.lacks_changes(),
             overruled: replica.is_overruled(),
             host_full: self.has_full_host(),
-            outdated: self.look(|replica, access| matches!(replica.is_outdated(access), Ok(true))),
+            outdated: self.look(|replica, access| matches!(replica.is_outdated(access), Ok(true)))
+                || !self.peers_with(OtherProtocol::Newer).is_empty(),
+            outdated_peers: (self.peers_with(OtherProtocol::Older).iter())
+                .filter(|id| replica.control().state().device(id).is_some_and(|it| !it.dormant))
+                .map(|id| rhizome_engine::device_name(replica, id))
+                .collect(),
         }
     }
 

@@ -31,6 +31,7 @@ pub(crate) fn safety(overview: &Json, sync: &Json) -> Safety {
         removed: is(sync, "removed"),
         overruled: is(sync, "overruled"),
         outdated: is(sync, "outdated"),
+        outdated_peer: sync["outdatedPeers"][0].as_str(),
         damaged: is(sync, "damaged"),
         contradicted: number(sync, "alarms") > 0,
         voided: is(sync, "voided"),

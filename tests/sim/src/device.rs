@@ -4,6 +4,7 @@
 //! that survive a crash or do not, and a clock that is wrong.
 
 use crate::dice::Dice;
+use crate::merge_rules::MergeRules;
 use crate::pipelined;
 use crate::recorder::Recorder;
 use rhizome_block::{Block, Cid};
@@ -53,8 +54,10 @@ pub struct Device {
     pub met: BTreeSet<DeviceId>,
     /// From which incarnation on it writes, since it noticed that it is a copy.
     pub first_incarnation: u32,
-    /// Whether it switches to the newest merge rules, as pods do.
-    pub upgrades_fold: bool,
+    /// The merge rules of its run.
+    pub rules: MergeRules,
+    /// How often it was switched on.
+    starts: u32,
     /// Whether it is [pipelined].
     pub is_pipelined: bool,
     /// Whether its handshakes compare digests even of few sets.
@@ -144,7 +147,8 @@ impl Device {
             keys,
             skew_ms,
             engine: None,
-            upgrades_fold: false,
+            rules: MergeRules::Current,
+            starts: 0,
             is_pipelined: false,
             compares_digests: false,
             disk,
@@ -168,7 +172,8 @@ impl Device {
         let memory = self.memory.fork();
         let disk = Arc::new(FaultDisk::new(Arc::new(memory.clone())));
         let mut twin = Self {
-            upgrades_fold: false,
+            rules: MergeRules::Current,
+            starts: 0,
             is_pipelined: false,
             compares_digests: false,
             kind: self.kind,
@@ -227,6 +232,7 @@ impl Device {
 
     /// Opens what the disk holds, as a pod does when it starts.
     pub fn switch_on(&mut self) {
+        self.starts += 1;
         self.disk = Arc::new(FaultDisk::new(Arc::new(self.memory.clone())));
         let (store, mut engine, may_lack_end) =
             open(&self.genesis, &self.keys, self.kind, &self.disk, &self.index, &self.recorder);
@@ -352,9 +358,7 @@ impl Device {
             inputs = inputs.into_iter().map(verify).collect();
         }
         let work = inputs.into_iter().map(Work::Input).collect();
-        if !self.upgrades_fold {
-            engine.keep_fold_version();
-        }
+        engine.write_under(self.rules.written(self.starts > 1));
         match engine.batch(&mut tick, &self.index, &SimJournal(store, &self.recorder), work) {
             Ok(done) => Ok(done),
             Err(EngineError::Journal { answers, .. }) => {

@@ -15,7 +15,7 @@ use crate::device::IndexLoss;
 use crate::invariants::files::{self as invariant, Ledger};
 use crate::story::{self, heal, mend, pass};
 use crate::world::World;
-use crate::{lost, merge_rules, prune};
+use crate::{lost, prune};
 use rhizome_identity::DeviceKind;
 use upkeep::Upkeep;
 
@@ -30,7 +30,6 @@ struct Run<'a> {
 
 /// Runs the scenario until the devices have converged.
 pub(crate) fn run(world: &mut World, acts: u64) {
-    merge_rules::establish(world);
     let (host_votes, upkeep) = (world.dice.chance(40), Upkeep::new(world.dice.chance(50)));
     let mut run = Run { world, ledger: Ledger::default(), upkeep, host_votes };
     run.set_up();

@@ -91,6 +91,7 @@ pub fn run_acts(seed: u64, kind: Kind, acts: u64) -> (Counts, blake3::Hash) {
     let mut world = World::new(seed, first);
     world.kind = kind;
     if kind.is_space() {
+        world.rules = merge_rules::MergeRules::Current;
         world.ruled = (kind == Kind::Rules).then(Default::default);
         spaces::run(&mut world, acts);
     } else if kind == Kind::Files {

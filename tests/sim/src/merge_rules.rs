@@ -1,13 +1,11 @@
 //! The seed ranges that select the merge rules of an identity. A space always has the current ones.
 
-use crate::world::World;
-use rhizome_identity::{Author, ControlBody, Policy};
-use rhizome_replica::{Command, FOLD_VERSION};
+use rhizome_doc::Rules;
 
 /// Added to a seed, this selects fold version 1 and leaves the seed's other properties unchanged.
 pub const FOLD_1_SEEDS: u64 = 10_000_000;
 
-/// From this offset in each million seeds, the switch to the current rules happens among faults.
+/// From this offset in each million seeds, devices are updated among faults.
 pub const SWITCHING_SEEDS: u64 = 500_000;
 
 /// The merge rules of a run.
@@ -15,9 +13,9 @@ pub const SWITCHING_SEEDS: u64 = 500_000;
 pub enum MergeRules {
     /// The current rules, from the first write.
     Current,
-    /// Version 1, until the devices switch on their own.
+    /// Version 1 on each device, until its first restart updates it.
     Switching,
-    /// Version 1 throughout, as in an identity with an older device.
+    /// Version 1 throughout, as in the stored history of the first release.
     First,
 }
 
@@ -31,21 +29,14 @@ impl MergeRules {
             _ => Self::Current,
         }
     }
-}
 
-/// Commits the current rules on the first device, if the run starts with them. The automatic switch
-/// waits for every device, which faults can delay for most of a run.
-pub(crate) fn establish(world: &mut World) {
-    if world.rules != MergeRules::Current {
-        return;
+    /// The rules under which a device writes.
+    #[must_use]
+    pub const fn written(self, has_restarted: bool) -> Rules {
+        match self {
+            Self::Switching if has_restarted => Rules::V2,
+            Self::Switching | Self::First => Rules::V1,
+            Self::Current => Rules::V2,
+        }
     }
-    let device = &world.devices[0];
-    let replica = device.replica().expect("the first device is on");
-    let clock = world.now_ms.saturating_add_signed(device.skew_ms) << 16;
-    let policy = ControlBody::SetPolicy(Policy { fold: Some(FOLD_VERSION) });
-    let (author, seen) = (Author::Device(device.id()), Some(replica.applied()));
-    let record = replica.control().draft(author, clock, seen, policy).sign(&device.keys.signing);
-    let refusal = world.command(0, Command::Take(Box::new(record)));
-    let replica = world.devices[0].replica().expect("the first device is on");
-    assert!(replica.uses_newest_fold(), "cannot switch the merge rules: {refusal:?}");
 }

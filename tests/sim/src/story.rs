@@ -5,7 +5,6 @@ use crate::device::{Device, IndexLoss};
 use crate::invariants;
 use crate::join;
 use crate::lost;
-use crate::merge_rules;
 use crate::prune;
 use crate::put_back;
 use crate::registers;
@@ -228,7 +227,6 @@ fn draw(world: &mut World) -> Act {
 
 /// The phase of faults: `acts` things happen, and in between whatever is on its way arrives.
 pub fn suffer(world: &mut World, acts: u64) {
-    merge_rules::establish(world);
     found(world);
     perform_random(world, acts);
 }

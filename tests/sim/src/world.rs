@@ -304,7 +304,7 @@ impl World {
         let inputs = busy::batch(self, at, inputs);
         invariants::begins(self, at, inputs.len());
         let device = &mut self.devices[at];
-        device.upgrades_fold = self.rules != MergeRules::First;
+        device.rules = self.rules;
         device.is_pipelined = self.is_pipelined;
         device.compares_digests = self.compares_digests;
         let done = device.batch(self.now_ms, &mut self.dice, inputs);

@@ -3,7 +3,7 @@
 use crate::build::{self, workspace};
 use crate::step::{Outcome, Step, all, combine};
 use crate::tool::Tool::{self, Chromium, Node, Packages, WasmTarget};
-use crate::{Options, firestore, fuzz, household, js, mixed, platforms, rust, sim, web};
+use crate::{Options, firestore, fuzz, household, js, platforms, rust, sim, upgrade, web};
 use std::path::Path;
 
 /// One check.
@@ -227,11 +227,11 @@ pub const CHECKS: &[Check] = &[
         run: minimal,
     },
     Check {
-        name: "mixed",
-        about: "the latest release, built from Git, syncs with this build",
+        name: "upgrade",
+        about: "the latest release, built from Git, is refused, and syncs after its update",
         daily: false,
         needs: &[],
-        run: mixed::run,
+        run: upgrade::run,
     },
     Check {
         name: "planted",

@@ -10,7 +10,6 @@ mod firestore;
 mod fuzz;
 mod household;
 mod js;
-mod mixed;
 mod network;
 mod nightly;
 mod output;
@@ -25,6 +24,7 @@ mod sim;
 mod slots;
 mod step;
 mod tool;
+mod upgrade;
 mod usage;
 mod web;
 
@@ -268,7 +268,7 @@ mod tests {
         let (nightly, options) = names(ask(&["nightly"]).unwrap());
         let only_nightly = [
             "engines", "install", "story", "desktop", "arm", "windows", "release", "minimal",
-            "mixed", "planted", "fuzz",
+            "upgrade", "planted", "fuzz",
         ];
         assert_eq!(nightly, [&every_day[..], &only_nightly].concat());
         assert!(options.long);

@@ -160,6 +160,7 @@ export function unsentText(status) {
 function spaceAlarm({ name, state: membership, sync }) {
   if (membership === 'unavailable' || sync?.damaged) return `This browser’s copy of space ${name} is damaged.`;
   if (sync?.outdated) return `Update this app to continue syncing space ${name}.`;
+  if (sync?.outdatedPeers) return `The server of space ${name} needs an update to sync again.`;
   if (sync?.alarms || sync?.overruled) return `Space ${name} has contradictory data. Check Rhizome on your computer.`;
   return undefined;
 }

@@ -38,6 +38,10 @@ test('a phone is up to date without the files, and a laptop is not', () => {
   assert.deepEqual(copyState({ kind: 'browser', behind: 2 }), ['2 changes behind', 'warn']);
 });
 
+test('a device that needs an update is not shown as up to date', () => {
+  assert.deepEqual(copyState({ holds_all: true, needs_update: true }), ['Needs an update', 'bad']);
+});
+
 test('a phone that syncs through the cloud peer shows when it last did', () => {
   const phone = (heard) => copyState({ kind: 'browser', heard_of: heard });
   assert.deepEqual(phone({ connected: true, at_ms: 1 }), ['Last synced just now', 'good']);

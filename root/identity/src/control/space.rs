@@ -15,8 +15,5 @@ mod state;
 pub use change::SpaceChange;
 pub use error::SpaceRule;
 pub use request::{RequestBody, SPACE_REQUEST_BYTES_MAX, SpaceRequest};
-pub use rules::{
-    EARLIER_REQUESTS_MAX, INVITES_MAX, MEMBER_DEVICES_MAX, MEMBERS_MAX, REQUESTS_MAX,
-    SPACE_DEVICES_MAX,
-};
+pub use rules::{INVITES_MAX, MEMBER_DEVICES_MAX, MEMBERS_MAX, REQUESTS_MAX, SPACE_DEVICES_MAX};
 pub use state::{Invite, Member, MemberId, PublicKeys, Role, SpaceState};

@@ -4,8 +4,11 @@ use super::*;
 use crate::cable::Cable;
 use crate::frame::{FRAME_BYTES_MAX, FrameError};
 use crate::tls::device_of;
+use rhizome_identity::PROTOCOL;
 use std::collections::{HashMap, HashSet};
 use std::net::UdpSocket;
+use std::time::Instant;
+use tokio::task::JoinSet;
 
 /// The key of the server in most tests, and of the client.
 const SERVER: [u8; 32] = [1; 32];
@@ -108,17 +111,42 @@ async fn a_name_that_nobody_answers_for_is_refused() {
     assert!(matches!(dial.unwrap_err(), ConnectError::Undialable { .. }));
 }
 
+/// Dials a server of protocol `theirs` as a client of protocol `ours`.
+async fn dial_across(ours: u32, theirs: u32) -> (Endpoint, Endpoint, ConnectError) {
+    let [client, server] =
+        [ours, theirs].map(|protocol| bind(NetConfig { protocol, ..NetConfig::default() }));
+    let error = client.connect(server.local_addr(), NAME, CLIENT, Expect::Any).await.unwrap_err();
+    (client, server, error)
+}
+
 #[tokio::test]
-async fn a_server_of_another_version_is_told_from_silence() {
-    let mut tls = Tls::new().server(ring([(NAME, SERVER)])).unwrap();
-    tls.alpn_protocols = vec![b"rhizome/2".to_vec()];
-    let config =
-        quinn::ServerConfig::with_crypto(Arc::new(QuicServerConfig::try_from(tls).unwrap()));
-    let server = quinn::Endpoint::server(config, "127.0.0.1:0".parse().unwrap()).unwrap();
-    let client = bind(NetConfig::default());
-    let dial = client.connect(server.local_addr().unwrap(), NAME, CLIENT, Expect::Any);
-    let (dial, _) = tokio::join!(dial, async { server.accept().await.unwrap().await });
-    assert!(matches!(dial.unwrap_err(), ConnectError::Protocol { .. }));
+async fn both_sides_of_different_protocols_learn_which_one_needs_an_update() {
+    use OtherProtocol::{Newer, Older};
+    for (ours, theirs, server_is, client_is) in [(2, 4, Newer, Older), (4, 3, Older, Newer)] {
+        let (_client, server, error) = dial_across(ours, theirs).await;
+        assert!(matches!(error, ConnectError::Protocol { protocol, .. } if protocol == server_is));
+        let Incoming { peer, refused, link, .. } = server.accept().await.unwrap();
+        assert_eq!((peer, refused), (device_of(&CLIENT), Some(client_is)));
+        assert!(link.ended().is_some());
+    }
+}
+
+#[tokio::test]
+async fn a_server_of_protocol_1_needs_an_update() {
+    let (.., error) = dial_across(PROTOCOL, 1).await;
+    assert!(matches!(error, ConnectError::Protocol { protocol: OtherProtocol::Older, .. }));
+}
+
+#[tokio::test]
+async fn a_client_of_protocol_1_gets_the_alert_and_is_identified_at_its_next_attempt() {
+    let (client, server, error) = dial_across(1, PROTOCOL).await;
+    assert!(matches!(error, ConnectError::Protocol { .. }));
+    let dial = || client.connect(server.local_addr(), NAME, CLIENT, Expect::Any);
+    let (link, incoming) = tokio::join!(dial(), server.accept());
+    let Incoming { peer, refused, .. } = incoming.unwrap();
+    assert_eq!((peer, refused), (device_of(&CLIENT), Some(OtherProtocol::Older)));
+    assert!(matches!(link.unwrap().closed().await, LinkError::ClosedByPeer { code: 6, .. }));
+    assert!(matches!(dial().await, Err(ConnectError::Protocol { .. })));
 }
 
 /// Dials with `tls`, however wrong it is, and says how the connection ended.
@@ -134,7 +162,7 @@ async fn dial_raw(to: SocketAddr, tls: rustls::ClientConfig) -> ConnectionError 
 
 /// The settings of an honest client, with another way to show its key.
 fn raw_tls(resolver: Arc<dyn rustls::client::ResolvesClientCert>) -> rustls::ClientConfig {
-    let (mut tls, _) = Tls::new().client(&CLIENT, Expect::Any).unwrap();
+    let (mut tls, _) = Tls::new(PROTOCOL).client(&CLIENT, Expect::Any).unwrap();
     tls.client_auth_cert_resolver = resolver;
     tls
 }
@@ -171,8 +199,8 @@ async fn a_caller_without_a_key_fails_in_the_handshake() {
 #[tokio::test]
 async fn a_caller_that_shows_a_key_it_does_not_hold_fails_in_the_handshake() {
     let server = bind(NetConfig::default());
-    let (victims, _) = Tls::new().client(&[5; 32], Expect::Any).unwrap();
-    let (own, _) = Tls::new().client(&CLIENT, Expect::Any).unwrap();
+    let (victims, _) = Tls::new(PROTOCOL).client(&[5; 32], Expect::Any).unwrap();
+    let (own, _) = Tls::new(PROTOCOL).client(&CLIENT, Expect::Any).unwrap();
     let schemes = [rustls::SignatureScheme::ED25519];
     let key =
         |tls: &rustls::ClientConfig| tls.client_auth_cert_resolver.resolve(&[], &schemes).unwrap();
@@ -185,10 +213,10 @@ async fn a_caller_that_shows_a_key_it_does_not_hold_fails_in_the_handshake() {
 }
 
 #[tokio::test]
-async fn another_protocol_is_refused() {
+async fn a_client_of_another_program_is_refused() {
     let server = bind(NetConfig::default());
-    let (mut tls, _) = Tls::new().client(&CLIENT, Expect::Any).unwrap();
-    tls.alpn_protocols = vec![b"rhizome/2".to_vec()];
+    let (mut tls, _) = Tls::new(PROTOCOL).client(&CLIENT, Expect::Any).unwrap();
+    tls.alpn_protocols = vec![b"h3".to_vec()];
     let ended = dial_raw(server.local_addr(), tls).await;
     assert!(matches!(ended, ConnectionError::ConnectionClosed(_)), "{ended:?}");
 }
@@ -285,7 +313,7 @@ async fn a_frame_that_claims_four_gibibytes_ends_its_stream_and_nothing_else() {
     // A hostile peer: a stream of our own endpoint, below the frames.
     let raw = client.inner.quinn.connect_with(
         {
-            let (tls, _) = Tls::new().client(&CLIENT, Expect::Any).unwrap();
+            let (tls, _) = Tls::new(PROTOCOL).client(&CLIENT, Expect::Any).unwrap();
             quinn::ClientConfig::new(Arc::new(QuicClientConfig::try_from(tls).unwrap()))
         },
         server.local_addr(),
@@ -533,7 +561,7 @@ async fn the_dialling_side_alone_keeps_a_quiet_link_alive() {
 async fn first_datagram() -> Vec<u8> {
     let catcher = tokio::net::UdpSocket::bind("127.0.0.1:0").await.unwrap();
     let client = quinn::Endpoint::client("127.0.0.1:0".parse().unwrap()).unwrap();
-    let (tls, _) = Tls::new().client(&CLIENT, Expect::Any).unwrap();
+    let (tls, _) = Tls::new(PROTOCOL).client(&CLIENT, Expect::Any).unwrap();
     let crypto = QuicClientConfig::try_from(tls).unwrap();
     let config = quinn::ClientConfig::new(Arc::new(crypto));
     let _dial = client.connect_with(config, catcher.local_addr().unwrap(), NAME).unwrap();

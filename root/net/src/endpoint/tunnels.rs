@@ -1,7 +1,7 @@
 //! Dialling and accepting through [tunnels](crate::tunnel), under the endpoint's limits.
 
-use super::{ConnectError, Endpoint, Incoming, Slot, count_handshake, shake_hands};
-use crate::admission::Verdict;
+use super::intake::{Servers, count_handshake};
+use super::{ConnectError, Endpoint, Incoming};
 use crate::link::{Carrier, Link};
 use crate::tls::Expect;
 use crate::tunnel::{Client, Tunnel, TunnelError, TunnelUrl};
@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 pub(super) struct Tunnels {
     client: Client,
-    server: quinn::ServerConfig,
+    servers: Servers,
     /// Weak, so that [`Endpoint::accept`] ends when the endpoint closes.
     arrived: mpsc::WeakSender<Incoming>,
     /// Each open tunnel holds one receiver.
@@ -21,10 +21,10 @@ pub(super) struct Tunnels {
 }
 
 impl Tunnels {
-    pub(super) fn new(mut server: quinn::ServerConfig, arrived: &mpsc::Sender<Incoming>) -> Self {
-        server.max_incoming(1);
+    pub(super) fn new(mut servers: Servers, arrived: &mpsc::Sender<Incoming>) -> Self {
+        servers.usual.max_incoming(1);
         let (arrived, closing) = (arrived.downgrade(), watch::Sender::new(false));
-        Self { client: Client::default(), server, arrived, closing }
+        Self { client: Client::default(), servers, arrived, closing }
     }
 }
 
@@ -61,19 +61,17 @@ impl Endpoint {
         sink: impl Sink<Bytes> + Send + 'static,
         stream: impl Stream<Item = Bytes> + Send + 'static,
     ) {
-        let (inner, address) = (&self.inner, client.ip());
-        let (gate, limit) = (inner.gate.clone(), inner.config.handshake_timeout);
+        let inner = &self.inner;
+        let (servers, limit) = (inner.tunnels.servers.clone(), inner.config.handshake_timeout);
+        let has_room = self.links() < inner.config.links_max;
         // TCP has validated the address.
-        let is_admitted = self.links() < inner.config.links_max
-            && matches!(gate.lock().consider(gate.now_ms(), address, true), Verdict::Accept);
-        if !is_admitted {
+        let Some(Ok(slot)) = has_room.then(|| inner.gate.admit(client.ip(), true)) else {
             return count_handshake("refused");
-        }
-        let slot = Slot { gate, address, proven: true, completed: false };
-        let mut tunnel = Tunnel::new(client, Some(inner.tunnels.server.clone()), sink, stream);
+        };
+        let mut tunnel = Tunnel::new(client, Some(servers.usual.clone()), sink, stream);
         let Ok(Some(arriving)) = timeout(limit, tunnel.accept()).await else { return };
         let Some(arrived) = inner.tunnels.arrived.upgrade() else { return };
-        shake_hands(arriving, Carrier::AcceptedTunnel, slot, arrived, limit).await;
+        servers.shake_hands(arriving, Carrier::AcceptedTunnel, slot, arrived).await;
         tokio::spawn(tunnel.run(inner.tunnels.closing.subscribe()));
     }
 }

@@ -137,14 +137,3 @@ async fn a_resting_leader_that_is_to_leave_hands_over_at_once() {
     assert!(world.voters.values().any(|it| it.number != leader && it.order.is_leader()));
     world.stop().await;
 }
-
-#[tokio::test(start_paused = true)]
-async fn a_follower_that_knows_no_rest_goes_on_hearing_its_leader() {
-    let (world, leader) = resting(&[1, 2, 3]).await;
-    let terms = world.terms();
-    *world.net.older.lock().unwrap() = Some(device(leader % 3 + 1));
-    world.stir(leader);
-    sleep(HEARTBEAT * 5 * REST_HEARTBEATS).await;
-    assert_eq!(world.terms(), terms);
-    world.stop().await;
-}

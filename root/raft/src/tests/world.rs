@@ -36,8 +36,6 @@ pub(super) struct Net {
     pub(super) delay: Mutex<Duration>,
     /// How many calls were carried.
     pub(super) calls: AtomicU32,
-    /// The voter whose program cannot read a proposal to rest.
-    pub(super) older: Mutex<Option<DeviceId>>,
     /// The voter whose vote requests, sent or received, are lost.
     pub(super) outside_elections: Mutex<Option<DeviceId>>,
 }
@@ -97,10 +95,6 @@ impl RaftTransport for Line {
         }
         self.net.calls.fetch_add(1, Ordering::SeqCst);
         let delay = *self.net.delay.lock().unwrap();
-        let is_rest = |envelope: RequestEnvelope| matches!(envelope.request, Request::Rest(_));
-        let is_unreadable = *self.net.older.lock().unwrap() == Some(to)
-            && RequestEnvelope::read(&request).is_ok_and(is_rest);
-        let request = if is_unreadable { Vec::new() } else { request };
         let answered = async {
             let answer = order.handle(self.from, &request).await;
             if !delay.is_zero() {

@@ -61,18 +61,12 @@ pub(crate) fn send_base(
     if !keys.can_read() || peers.get(&device).is_none_or(|peer| peer.base_sent) {
         return Ok(());
     }
-    if peers.is_base_deferred(&device) || peers.is_outdated(members, &device) {
-        return Ok(());
-    }
     let Some(base) = stored_base(io.access)? else { return Ok(()) };
     // A certificate from a backup has not been verified yet.
     let row = certificate_at(io.access, base.seen.i)?;
     let row = row.filter(|one| order.verify_certificate(members, one).is_ok());
     let manifest = base.manifest.map(|cid| io.access.index.get(&rows::pin_key(&cid)));
     let (Some(certificate), Some(manifest)) = (row, manifest.transpose()?.flatten()) else {
-        return Ok(());
-    };
-    let Some(manifest) = peers.manifest_for(keys, io, device, manifest)? else {
         return Ok(());
     };
     peers.mark_base_sent(device);

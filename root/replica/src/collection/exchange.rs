@@ -5,8 +5,8 @@ use crate::collection::Summary;
 use crate::collection::survivors::known_file_set;
 use crate::rows::{self, space};
 use crate::{
-    Access, Batch, Checkpoints, CloseReason, CommandError, Effect, Feature, Io, JournalBase,
-    Membership, Message, Peers, Release, ReleaseError, Releases, ReplicaKeys, Result, Transfers,
+    Access, Batch, Checkpoints, CloseReason, CommandError, Effect, Io, JournalBase, Membership,
+    Message, Peers, Release, ReleaseError, Releases, ReplicaKeys, Result, Transfers,
 };
 use rhizome_block::{Block, CborError, Cid, Codec, Gather};
 use rhizome_identity::DeviceId;
@@ -129,12 +129,11 @@ impl Releases {
     pub(crate) fn announce_releases(
         &self,
         members: &Membership,
-        peers: &Peers,
         device: DeviceId,
         effects: &mut Vec<Effect>,
     ) {
         let ids = self.release_ids(members);
-        if !ids.is_empty() && peers.supports(&device, Feature::Release) {
+        if !ids.is_empty() {
             effects.push(Effect::Send(device, Message::Releases { ids }));
         }
     }

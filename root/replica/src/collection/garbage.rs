@@ -4,7 +4,6 @@ use crate::collection::Summary;
 use crate::pins::stored_manifests;
 use crate::{Access, JournalStart, Manifest, PinPurpose, ReplicaKeys, Result, rows};
 use rhizome_block::{Cid, Gather};
-use rhizome_identity::DeviceId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
@@ -15,9 +14,6 @@ pub enum ReleaseObstacle {
     /// Only admins sign releases.
     #[error("this device is not an admin; run the command on an admin device")]
     NotAdmin,
-    /// These devices are not known to understand releases.
-    #[error("some devices run an older version or have not connected; update or remove them")]
-    Unsupported(Vec<DeviceId>),
     /// A device has not attested the position, or the order may still change there.
     #[error("not every device has attested the checkpoint; create a new one")]
     Unsettled,

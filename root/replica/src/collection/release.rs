@@ -35,7 +35,7 @@ pub struct Release {
     pub forgets: bool,
     /// The redacted base at `seen` and its certificate, with which a host prunes its history.
     pub base: Option<(Base, Certificate)>,
-    /// Present if `sets` are file sets that have expired. Requires [`crate::Feature::FileSets`].
+    /// Present if `sets` are file sets that have expired.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files: Option<ExpiredFiles>,
 }

@@ -161,15 +161,6 @@ pub enum CommandError {
         "cannot restore events: they are no longer quarantined, or this device cannot decrypt them"
     )]
     NotQuarantined,
-    /// The write needs the newest fold version, and this device cannot switch to it.
-    #[error(
-        "cannot write a batch over 1,472 KiB until every device and cloud peer has been updated \
-         and has synced; split it into smaller batches"
-    )]
-    OldFold,
-    /// The device would stop the space, because it does not support write rules.
-    #[error("the cloud peer or device needs an update to confirm changes under write rules")]
-    OutdatedVoter,
     /// The event could not be made.
     #[error("write is too large for one event")]
     Event {

@@ -6,7 +6,7 @@ use rhizome_identity::{
 };
 use rhizome_seal::{EpochSecret, Secret};
 
-/// The fold version of new spaces, to which identities switch automatically.
+/// The fold version of new identities and spaces.
 pub const FOLD_VERSION: u32 = 2;
 
 /// The fold version with write rules. A space switches to it when an owner first sets some.
@@ -14,10 +14,6 @@ pub(crate) const FOLD_VERSION_RULES: u32 = 3;
 
 /// The newest fold version that this build supports.
 pub const FOLD_VERSION_MAX: u32 = FOLD_VERSION_RULES;
-
-/// The version in a new genesis. An identity switches as soon as the rules make a difference
-/// ([`super::fold_upgrade`]); until then, any release can join or host it.
-const FOLD_VERSION_GENESIS: u32 = 1;
 
 /// What a new identity is made from.
 pub struct Founding<'a> {
@@ -67,7 +63,7 @@ fn found_with_salt_suffix(founding: &Founding<'_>, suffix: &[u8]) -> Result<Gene
         keys: founding.keys,
         kind: founding.kind,
         name_sealed: seal_name(&secret, founding.name, &entropy),
-        fold: FOLD_VERSION_GENESIS,
+        fold: FOLD_VERSION,
         epoch_wraps,
         salt,
         made_ms: founding.now_ms,

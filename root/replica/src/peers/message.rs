@@ -158,7 +158,7 @@ pub enum Message {
         /// Proves the order up to the base.
         certificate: Certificate,
     },
-    /// A host's checkpoint. This and the next three require [`crate::Feature::Release`].
+    /// A host's checkpoint.
     Checkpoint {
         /// The manifest, signed by a device.
         manifest: ByteBuf,
@@ -188,7 +188,6 @@ pub enum Message {
         pins: Vec<Cid>,
     },
     /// The sender does not hold these file sets, and wants no offers of them until its next hello.
-    /// This and the next require [`crate::Feature::FileSets`].
     Declined {
         /// Their manifests.
         pins: Vec<Cid>,
@@ -198,11 +197,13 @@ pub enum Message {
         /// Their CIDs.
         cids: Vec<Cid>,
     },
+    /// Opens a session instead of a hello: the sender proposes to compare digests of sets.
+    Compare,
     /// Precedes a hello without sets. Browsers never propose this, and omit its decoder.
     #[cfg_attr(target_family = "wasm", serde(skip))]
     Sets(SetMessage),
     /// The sender reaches these devices now, and passes on what they say. It travels beside the
-    /// session's stream, so it may overtake other messages, and earlier programs do not see it.
+    /// session's stream, so it may overtake other messages.
     Reach {
         /// Its peers, and those that its cloud peers told of.
         devices: Vec<DeviceId>,

@@ -7,8 +7,7 @@ use crate::pins::cache::HAS_CACHE;
 use crate::pins::remote::learn_sets;
 use crate::pins::{KEPT_MAX, pins_held};
 use crate::{
-    Feature, Io, Manifest, Membership, Message, Peers, PinPurpose, Releases, ReplicaKeys, Result,
-    rows,
+    Io, Manifest, Membership, Message, Peers, PinPurpose, Releases, ReplicaKeys, Result, rows,
 };
 use rhizome_block::Cid;
 use rhizome_identity::{DeviceId, DeviceKind};
@@ -106,7 +105,6 @@ impl Peers {
     ) -> Result<()> {
         let valid = releases.release_ids(members);
         let kind = members.state().device(&device).map(|one| one.certificate.body().kind);
-        let reads_trees = self.supports(&device, Feature::ManifestTree);
         // A browser keeps everything in memory, and reads no attachments.
         let peer = self.peers.get_mut(&device).filter(|_| kind != Some(DeviceKind::Browser));
         let Some(peer) = peer.filter(|peer| peer.greeted) else { return Ok(()) };
@@ -125,9 +123,6 @@ impl Peers {
             let Some(bytes) = io.access.index.get(&rows::pin_key(&cid))? else { continue };
             let is_wanted = |list: &Manifest| wants_all || list.purpose == PinPurpose::Attachment;
             let Some(list) = Manifest::of_row(&bytes).filter(is_wanted) else { continue };
-            if list.is_tree() && !reads_trees {
-                continue;
-            }
             let blocks = if list.is_tree() { BLOCKS_AT_ONCE } else { list.blocks.len().max(1) };
             if !offers.has_room_for(blocks) {
                 offers.waiting.push(cid);

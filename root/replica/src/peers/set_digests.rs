@@ -1,9 +1,9 @@
 //! Replaces the lists of sets in a handshake with digests, so that traffic follows the difference.
 //!
-//! A device with many sets sends its support statement instead of its hello. If the peer's first
-//! message is its own statement, the two compare digests. Any other first message gets a hello with
-//! the whole list. Either way each side learns the exact sets that the other has at its hello, so
-//! a host that was restored from a backup is detected. See `docs/format/session.md`.
+//! A device with many sets sends [`Message::Compare`] instead of its hello. If that is also the
+//! peer's first message, the two compare digests. Any other first message gets a hello with the
+//! whole list. Either way each side learns the exact sets that the other has at its hello, so a
+//! host that was restored from a backup is detected. See `docs/format/session.md`.
 //!
 //! - `ranges`: the lists and their digests
 //! - `comparison`: the rounds
@@ -17,16 +17,12 @@ pub use ranges::SetRange;
 
 use crate::peers::Peer;
 use crate::peers::hello::{hello_without_sets, send_hello};
-use crate::peers::support::Statement;
 use crate::pins::cache::HAS_CACHE;
 use crate::rows::space;
-use crate::{
-    Access, CloseReason, Feature, Io, Logs, Membership, Message, Order, Peers, Releases,
-    ReplicaKeys, Result,
-};
+use crate::{Access, CloseReason, Io, Logs, Membership, Message, Order, Peers, Releases, Result};
 use comparison::{Comparison, Next, Violation};
 use ranges::SetLists;
-use rhizome_block::{Cid, decode};
+use rhizome_block::Cid;
 use rhizome_identity::DeviceId;
 use std::ops::ControlFlow;
 
@@ -39,7 +35,7 @@ pub(crate) struct SetExchange(Option<State>);
 
 #[derive(Clone, Debug)]
 enum State {
-    /// Our statement was sent, and the peer's first message decides.
+    /// Our proposal was sent, and the peer's first message decides.
     Proposed,
     Comparing(Box<Comparison>),
 }
@@ -65,30 +61,19 @@ impl Local<'_> {
     }
 }
 
-/// Whether a message that precedes the sender's hello proposes a comparison.
-pub(crate) fn is_proposal(sender: &DeviceId, message: &Message) -> bool {
-    let Message::Seals { seals } = message else { return false };
-    let [only] = &seals[..] else { return false };
-    decode::<Statement>(only).is_ok_and(|it| it.author == *sender && it.has(Feature::SetDigests))
-}
-
 impl Peers {
     /// Sends a proposal instead of the first hello, if that pays. Returns whether it did.
     pub(crate) fn propose_comparison(
         &mut self,
-        keys: &ReplicaKeys,
         members: &Membership,
         io: &mut Io,
         device: DeviceId,
     ) -> Result<bool> {
-        let may_compare = HAS_CACHE
-            && [self.device(), device].iter().all(|it| self.supports(it, Feature::SetDigests))
-            && !members.is_browser(&device);
+        let may_compare = HAS_CACHE && !members.is_browser(&device);
         if !may_compare || !has_sets(io.access, self.compared_sets_min)? {
             return Ok(false);
         }
-        let statement = Statement::sign(keys.signing(), self.support_level(&self.device()));
-        io.send(device, Message::Seals { seals: vec![statement.to_bytes()] });
+        io.send(device, Message::Compare);
         self.set_exchange(&device, State::Proposed);
         Ok(true)
     }
@@ -105,8 +90,7 @@ impl Peers {
         if exchange.and_then(|it| it.take_if(|it| matches!(it, State::Proposed))).is_none() {
             return Ok(());
         }
-        // A host that is over its quota drops statements.
-        if !is_proposal(&device, message) && !matches!(message, Message::Sets(_)) {
+        if !matches!(message, Message::Compare) {
             return local.send_hello(io, device);
         }
         let [ours, _] = local.lists(io.access)?;

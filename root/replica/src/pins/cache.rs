@@ -9,8 +9,8 @@ pub(crate) mod plan;
 use crate::peers::offers::NAMES_MAX;
 use crate::rows::{self, space};
 use crate::{
-    Access, Batch, Discard, Feature, Io, Manifest, Membership, Message, Peers, Releases, Result,
-    Transfers, has_block,
+    Access, Batch, Discard, Io, Manifest, Membership, Message, Peers, Releases, Result, Transfers,
+    has_block,
 };
 use plan::{CachePolicy, CacheStamp, CacheView};
 use rhizome_block::{Block, Cid};
@@ -81,7 +81,7 @@ impl Transfers {
     }
 
     /// Spares a peer that has just connected the offers of the listed sets.
-    pub(crate) fn decline_listed(&self, peers: &Peers, io: &mut Io, to: DeviceId) -> Result<()> {
+    pub(crate) fn decline_listed(&self, io: &mut Io, to: DeviceId) -> Result<()> {
         if !self.is_on_demand() {
             return Ok(());
         }
@@ -90,7 +90,7 @@ impl Transfers {
             sets.extend(file_set(row).and(Cid::from_bytes(&key[1..]).ok()));
             ControlFlow::Continue(())
         })?;
-        send_declined(peers, io, to, &sets);
+        send_declined(io, to, &sets);
         Ok(())
     }
 
@@ -105,7 +105,6 @@ impl Transfers {
         CacheStamp {
             is_on_demand: self.is_on_demand,
             may_cache: may_cache(members),
-            is_supported: peers.lacking(members, Feature::FileSets).is_empty(),
             live: live.map(|(id, _)| id).collect(),
             hosted_sets: evictable.hosts.iter().map(|sets| sets.len()).collect(),
             releases: evictable.valid_releases,
@@ -119,14 +118,13 @@ impl Transfers {
         peers: &Peers,
         releases: &Releases,
     ) -> CacheView {
-        let CacheStamp { is_on_demand, may_cache, is_supported, live, .. } =
+        let CacheStamp { is_on_demand, may_cache, live, .. } =
             self.cache_stamp(members, peers, releases);
         let evictable = Evictable::new(members, peers, releases);
         let candidates = evictable.hosts.first().into_iter().flat_map(|sets| sets.iter());
         CacheView {
             is_on_demand,
             may_cache,
-            is_supported,
             live,
             evictable: candidates.filter(|set| evictable.contains(set)).copied().collect(),
             incoming: self.incoming_manifests().map(<[u8]>::to_vec).collect(),
@@ -182,7 +180,7 @@ impl Transfers {
         }
         // A peer that has not answered our hello yet has seen these sets in it.
         for (device, _) in peers.iter().filter(|(_, peer)| peer.hello_sent) {
-            send_declined(peers, io, *device, &sets);
+            send_declined(io, *device, &sets);
         }
         for set in change.complete {
             hold_if_complete(batch, io.access, set)?;
@@ -202,7 +200,7 @@ struct Evictable<'a> {
 
 impl<'a> Evictable<'a> {
     fn new(members: &Membership, peers: &'a Peers, releases: &'a Releases) -> Self {
-        let may_evict = may_cache(members) && peers.lacking(members, Feature::FileSets).is_empty();
+        let may_evict = may_cache(members);
         let hosts = peers.iter().filter(|(id, peer)| {
             let is_host = members.is_cloud_peer(id) && members.state().is_live(id);
             may_evict && is_host && peer.greeted && !peer.is_stalled
@@ -228,10 +226,8 @@ pub(crate) fn may_cache(members: &Membership) -> bool {
         && state.devices().any(|(id, one)| one.is_live() && members.is_cloud_peer(&id))
 }
 
-fn send_declined(peers: &Peers, io: &mut Io, to: DeviceId, sets: &[Cid]) {
-    if peers.supports(&to, Feature::FileSets) {
-        sets.chunks(NAMES_MAX).for_each(|it| io.send(to, Message::Declined { pins: it.to_vec() }));
-    }
+fn send_declined(io: &mut Io, to: DeviceId, sets: &[Cid]) {
+    sets.chunks(NAMES_MAX).for_each(|it| io.send(to, Message::Declined { pins: it.to_vec() }));
 }
 
 fn hold_if_complete(batch: &mut Batch, access: &Access, cid: Cid) -> Result<()> {

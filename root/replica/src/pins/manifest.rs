@@ -174,7 +174,7 @@ impl Manifest {
         }
     }
 
-    /// Whether it has version 2, which requires [`crate::Feature::ManifestTree`].
+    /// Whether it has version 2, which lists its blocks in a tree.
     #[must_use]
     pub fn is_tree(&self) -> bool {
         self.v == Layout::Tree

@@ -4,7 +4,7 @@
 //! peer would not respond, so it is asked together with the next.
 
 use crate::pins::cache::HAS_CACHE;
-use crate::{Effect, Feature, Membership, Message, Peers, WANT_MAX};
+use crate::{Effect, Membership, Message, Peers, WANT_MAX};
 use rhizome_block::Cid;
 use rhizome_identity::{DeviceId, DeviceKind};
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ impl Requests {
         }
         if HAS_CACHE {
             let new = Vec::from_iter(cids.iter().copied().filter(|cid| !self.contains(cid)));
-            self.send_to_first(peers, &ranked(members, peers), &new, effects);
+            self.send_to(ranked(members, peers).first(), &new, effects);
         }
     }
 
@@ -65,8 +65,8 @@ impl Requests {
         effects: &mut Vec<Effect>,
     ) {
         cids.retain(|cid| self.0.get(cid) == Some(&peer) && self.0.remove(cid).is_some());
-        let rest = ranked(members, peers).into_iter().skip_while(|one| *one != peer).skip(1);
-        self.send_to_first(peers, &Vec::from_iter(rest), &cids, effects);
+        let next = ranked(members, peers).into_iter().skip_while(|one| *one != peer).nth(1);
+        self.send_to(next.as_ref(), &cids, effects);
     }
 
     /// Asks other peers for the blocks that were expected from a disconnected or stalled one.
@@ -79,22 +79,14 @@ impl Requests {
     ) {
         if HAS_CACHE {
             let cids = Vec::from_iter(self.0.extract_if(.., |_, it| *it == gone).map(|it| it.0));
-            self.send_to_first(peers, &ranked(members, peers), &cids, effects);
+            self.send_to(ranked(members, peers).first(), &cids, effects);
         }
     }
 
-    fn send_to_first(
-        &mut self,
-        peers: &Peers,
-        candidates: &[DeviceId],
-        cids: &[Cid],
-        effects: &mut Vec<Effect>,
-    ) {
-        for peer in candidates {
+    fn send_to(&mut self, peer: Option<&DeviceId>, cids: &[Cid], effects: &mut Vec<Effect>) {
+        if let Some(peer) = peer {
             want(*peer, cids, effects);
-            if peers.supports(peer, Feature::FileSets) {
-                return self.0.extend(cids.iter().map(|cid| (*cid, *peer)));
-            }
+            self.0.extend(cids.iter().map(|cid| (*cid, *peer)));
         }
     }
 }

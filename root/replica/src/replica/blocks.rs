@@ -4,9 +4,9 @@ use crate::peers::hello::send_hello;
 use crate::pins::cache::plan::{CacheStamp, CacheView};
 use crate::pins::cache::{CacheChange, HAS_CACHE, may_cache};
 use crate::pins::manifest::DIRECTORY_ONLY_SUFFIX;
-use crate::pins::{can_send_manifest, read_block, store_block, with_root};
+use crate::pins::{read_block, store_block, with_root};
 use crate::{
-    Access, CloseReason, CommandError, Feature, Io, KnownSets, Manifest, ManifestError, Message,
+    Access, CloseReason, CommandError, Io, KnownSets, Manifest, ManifestError, Message,
     PIN_BLOCKS_MAX, PinPurpose, PinSet, Replica, Result, Ticket, has_block, known_sets, rows,
 };
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Block, Cid, Gather};
@@ -32,8 +32,7 @@ impl Replica {
         let blocks = set.cids.len();
         let seen = set.cut_at.unwrap_or(self.order.applied());
         let mut manifest = Manifest::new(set.purpose, seen, set.cids, set.root);
-        let may_split = self.all_support(Feature::ManifestTree);
-        let added = if may_split { manifest.split_if_large() } else { Vec::new() };
+        let added = manifest.split_if_large();
         let (links, manifest) = (manifest.blocks.len(), manifest.sign(self.keys.signing()));
         if links > PIN_BLOCKS_MAX || manifest.bytes.len() > BLOCK_BYTES_READ_MAX {
             let refused = CommandError::TooManyBlocks { blocks };
@@ -102,26 +101,13 @@ impl Replica {
             io.send(device, Message::Kept { pins: vec![block.cid] });
             return Ok(());
         }
-        // An older build would wait for an acknowledgement forever.
-        if self.releases.is_released(&self.members, &block.cid)
-            && self.peers.supports(&device, crate::peers::support::Feature::Release)
-        {
-            if self.releases.names_as_attachment(&block.cid)
-                && !self.peers.supports(&device, Feature::AttachmentRelease)
-            {
-                // The peer cannot read the release, and would stop offering its other sets.
-                io.send(device, Message::Kept { pins: vec![block.cid] });
-            }
+        if self.releases.is_released(&self.members, &block.cid) {
             return Ok(());
         }
         if self.keys.can_read() && manifest.purpose == PinPurpose::Snapshot {
             return Ok(());
         }
-        // An older peer cannot be told, and would stop offering other sets.
-        if self.transfers.is_on_demand()
-            && manifest.is_file_set()
-            && self.peers.supports(&device, Feature::FileSets)
-        {
+        if self.transfers.is_on_demand() && manifest.is_file_set() {
             self.transfers.decline(io, device, block, &manifest.blocks);
             return Ok(());
         }
@@ -171,7 +157,7 @@ impl Replica {
         self.transfers.cache_stamp(&self.members, &self.peers, &self.releases)
     }
 
-    /// Whether this device may leave file sets to a cloud peer, once all devices support that.
+    /// Whether this device may leave file sets to a cloud peer.
     #[must_use]
     pub fn may_cache(&self) -> bool {
         may_cache(&self.members)
@@ -201,12 +187,6 @@ impl Replica {
     /// Fails if the index or the disk is unreadable.
     pub fn with_root(&self, access: &Access, manifest: Manifest) -> Result<Manifest> {
         with_root(access, manifest)
-    }
-
-    /// Whether `device` is known to support the version of `manifest`.
-    #[must_use]
-    pub fn can_send_manifest(&self, device: &DeviceId, manifest: &Manifest) -> bool {
-        can_send_manifest(&self.peers, device, manifest)
     }
 
     /// The known pin sets and the peers that acknowledged each, including checkpoints that only

@@ -8,10 +8,9 @@ use crate::checkpoints::hand_out::is_stranded;
 use crate::checkpoints::prune::{
     certificate_at, is_certain_above, stored_base, stored_checkpoints,
 };
-use crate::peers::older_peers::Probe;
 use crate::{
-    Access, Base, BaseLog, CloseReason, CommandError, Effect, Feature, Io, JournalBase,
-    JournalStart, Manifest, Message, Outcome, PinPurpose, Replica, Result, Ticket, rows,
+    Access, Base, BaseLog, CloseReason, CommandError, Effect, Io, JournalBase, JournalStart,
+    Manifest, Message, Outcome, PinPurpose, Replica, Result, Ticket, rows,
 };
 use rhizome_block::{Block, Cid, Codec, Gather};
 use rhizome_cluster::Certificate;
@@ -248,9 +247,7 @@ impl Replica {
         let Some(peer) = self.peers.get(&device).filter(|peer| !peer.base_sent) else {
             return Ok(());
         };
-        let is_served =
-            !self.members.is_keyless(&device) && self.peers.supports(&device, Feature::Release);
-        if self.keys.can_read() || !is_served || self.peers.is_outdated(&self.members, &device) {
+        if self.keys.can_read() || self.members.is_keyless(&device) {
             return Ok(());
         }
         let (is_browser, is_stranded) = (
@@ -266,10 +263,7 @@ impl Replica {
         let is_recovering = is_stranded && peer.order_end.i == 0;
         for (cid, manifest) in stored_checkpoints(&self.members, io.access)? {
             let Some(certificate) = certificate_at(io.access, manifest.seen.i)? else { continue };
-            if certificate.seen != manifest.seen
-                || self.members.is_browser(&manifest.author)
-                    && !self.peers.supports(&device, Feature::AdminBrowsers)
-            {
+            if certificate.seen != manifest.seen {
                 continue;
             }
             if !self.members.vouches_for_checkpoints(&manifest.author) {
@@ -376,14 +370,6 @@ impl Replica {
                     .releases
                     .forgotten_before(&self.members)
                     .is_some_and(|seen| seen.i > self.order.applied().i))
-    }
-
-    /// The connected devices that must be updated to read the checkpoint which replaces the
-    /// history that they lack.
-    #[must_use]
-    pub fn blocked_until_updated(&self) -> Vec<DeviceId> {
-        let blocked = self.peers.iter().filter(|(_, peer)| peer.probe == Probe::Blocked);
-        blocked.map(|(device, _)| *device).collect()
     }
 
     /// Whether peers continue from a position before this journal's start, as far as the replica

@@ -6,15 +6,15 @@ use crate::control::rivals::LOSING_RECORDS_OF_ONE_MAX;
 use crate::order::intermittent::intermittent;
 use crate::peers::CONTROL_RECORDS_MAX;
 use crate::{
-    Access, CloseReason, Command, CommandError, Effect, FOLD_VERSION, Feature, Io, Outcome,
-    OverruledRemoval, ReformPlan, Replica, ReplicaError, Result, SpaceCommand, Tick, Ticket,
+    Access, CloseReason, Command, CommandError, Effect, Io, Outcome, OverruledRemoval, ReformPlan,
+    Replica, ReplicaError, Result, SpaceCommand, Tick, Ticket,
 };
 use rhizome_block::Gather;
 use rhizome_cluster::{Candidate, VoterPolicy, plan_stable_voters};
 use rhizome_identity::{
     Capability, ChangeVoters, ControlBody, ControlError, ControlRecord, Device, DeviceId, Dormant,
-    EARLIER_REQUESTS_MAX, LogHead, Policy, RecoveryKit, Reform, Removal, RevokeDevice,
-    RevokeReason, SpaceChange, SpaceRule,
+    LogHead, Policy, RecoveryKit, Reform, Removal, RevokeDevice, RevokeReason, SpaceChange,
+    SpaceRule,
 };
 use serde_bytes::ByteBuf;
 use std::collections::BTreeSet;
@@ -244,84 +244,10 @@ impl Replica {
         Ok(ControlBody::RevokeDevice(RevokeDevice { device, last, epoch, reason }))
     }
 
-    /// Whether the switch to [`FOLD_VERSION`] is committed.
-    #[must_use]
-    pub fn uses_newest_fold(&self) -> bool {
-        self.members.committed_state().fold() >= FOLD_VERSION
-    }
-
     /// Whether this is a space whose switch to write rules is committed.
     #[must_use]
     pub fn has_write_rules(&self) -> bool {
         self.members.has_write_rules()
-    }
-
-    /// Whether `device` is known to support this space's fold version, as its voter must.
-    #[must_use]
-    pub fn follows_space_fold(&self, device: &DeviceId) -> bool {
-        self.members.follows_space_fold(&self.peers, device)
-    }
-
-    /// The connected devices that are not known to support the identity's merge rules. An older
-    /// build stops applying the order at the switch, so it must not become a voter.
-    #[must_use]
-    pub fn peers_with_old_fold(&self) -> Vec<DeviceId> {
-        self.members.peers_with_old_fold(&self.peers)
-    }
-
-    /// Whether this device should switch now, because a second device can write concurrently.
-    ///
-    /// To avoid forking the control log, only one of the connected admins does, and only while it
-    /// is in sync with the voters.
-    #[must_use]
-    pub fn is_fold_upgrade_due(&self) -> bool {
-        let state = self.members.state();
-        if state.fold() >= FOLD_VERSION
-            || self.members.control().head() != self.members.control().committed_head()
-        {
-            return false;
-        }
-        let writers =
-            state.devices().filter(|(id, one)| one.is_live() && self.members.is_trusted(id));
-        let rank = |device: &DeviceId| (!state.voters().contains(device), *device);
-        let goes_first = |peer: &DeviceId| {
-            state.may(peer, Capability::Admin) && rank(peer) < rank(&self.device())
-        };
-        let peers = self.peers.greeted();
-        !peers.is_empty()
-            && writers.count() > 1
-            && !peers.iter().any(goes_first)
-            && self.all_support(Feature::Fold2)
-            && self.peers.is_current(&self.members, &self.order)
-            && !self.damage.may_lack_placed_entries(&self.members)
-    }
-
-    /// Stages the switch, unless the control log has it already. The caller then flushes.
-    ///
-    /// # Errors
-    ///
-    /// [`CommandError::OldFold`] if a device lacks support, or this one may not decide.
-    pub fn upgrade_fold(
-        &mut self,
-        tick: Tick,
-        access: &mut Access,
-        effects: &mut Vec<Effect>,
-    ) -> Result<(), CommandError> {
-        if self.members.state().fold() >= FOLD_VERSION {
-            return Ok(());
-        }
-        if !self.all_support(Feature::Fold2)
-            || self.order.is_rewinding()
-            || self.members.check_admin(&self.order, &self.peers, access).is_err()
-        {
-            return Err(CommandError::OldFold);
-        }
-        let policy = ControlBody::SetPolicy(Policy { fold: Some(FOLD_VERSION) });
-        let Self { keys, members, order, batch, .. } = self;
-        let record = members.append_signed(keys, order, batch, tick, policy)?;
-        self.damage.note_signed(&self.members, access, record);
-        self.control_changed(effects);
-        Ok(())
     }
 
     /// The device that enrolled `device`, unless the recovery kit did.
@@ -473,10 +399,6 @@ impl Replica {
         if state.is_space() {
             return self.members.plan_space_voter(&self.order, &self.peers, present, &full);
         }
-        if state.fold() >= FOLD_VERSION {
-            let outdated = self.peers.lacking(&self.members, Feature::Fold2).into_iter();
-            full.extend(outdated.filter(|device| !state.voters().contains(device)));
-        }
         let candidate = |(device, one): (DeviceId, &Device)| Candidate {
             device,
             kind: one.certificate.body().kind,
@@ -512,14 +434,6 @@ impl Replica {
         Some(ControlBody::ChangeVoters(ChangeVoters { generation, voters, base }))
     }
 
-    /// Whether a device of this space may enforce the lower request limit of earlier builds. The
-    /// voter has the statement of every device that ever connected.
-    fn has_earlier_request_limit(&self) -> bool {
-        let is_voter = self.members.state().voters().contains(&self.device());
-        let counts = |device: &DeviceId| !is_voter || self.peers.support_level(device) > 0;
-        self.lacking(Feature::MoreRequests).iter().any(counts)
-    }
-
     /// The record body for a command, or `None` if the change is already in effect.
     pub(super) fn space_body(
         &self,
@@ -535,12 +449,7 @@ impl Replica {
                 space.check_key(&request.key(), tick.now_ms)?;
                 return Err(SpaceRule::StaleEpoch.into());
             }
-            SpaceCommand::Submit(request) => {
-                if self.has_earlier_request_limit() {
-                    space.check_rate(&request, tick.now_ms, EARLIER_REQUESTS_MAX)?;
-                }
-                SpaceChange::Request(request)
-            }
+            SpaceCommand::Submit(request) => SpaceChange::Request(request),
             _ if !state.is_custodian(&self.device()) => return Err(SpaceRule::NotOwner.into()),
             SpaceCommand::Invite { key, role, uses, expires_ms } => {
                 let secret = members.current_secret(keys, None)?;
@@ -576,13 +485,7 @@ impl Replica {
                 return Ok(None);
             }
             SpaceCommand::EnableWriteRules => {
-                if !state.voters().iter().all(|voter| self.supports(voter, Feature::WriteRules)) {
-                    return Err(CommandError::OutdatedVoter);
-                }
                 return Ok(Some(ControlBody::SetPolicy(Policy { fold: Some(FOLD_VERSION_RULES) })));
-            }
-            SpaceCommand::SetVoter { device } if !self.follows_space_fold(&device) => {
-                return Err(CommandError::OutdatedVoter);
             }
             SpaceCommand::SetVoter { device } => {
                 return Ok(members.handover(order, device));

@@ -354,7 +354,7 @@ impl Replica {
     }
 
     fn apply(&mut self, io: &mut Io, row: &EntryRow) -> Result<()> {
-        let Self { members, logs, order, peers, .. } = self;
+        let Self { members, logs, order, .. } = self;
         order.advance(row);
         match &row.body {
             EntryBody::Range { log, head, .. } if members.is_foreign_range(log, head.seq) => {
@@ -363,7 +363,6 @@ impl Replica {
             EntryBody::Range { log, head, .. } => logs.note_sequenced(members, *log, *head),
             EntryBody::Control { record } => {
                 let before = members.committed_state().clone();
-                let had_rules = members.has_write_rules();
                 match members.commit(*record) {
                     Ok(lost) => {
                         members.note_reissues(lost.iter().cloned());
@@ -375,9 +374,6 @@ impl Replica {
                 }
                 if members.committed_state().generation() != before.generation() {
                     order.note_generation(members, record, row.seen);
-                }
-                if !had_rules && members.has_write_rules() {
-                    peers.note_rules_switch(members, io);
                 }
                 logs.note_removals(members, io.access, &before)?;
                 self.control_changed(io.effects);

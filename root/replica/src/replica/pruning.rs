@@ -12,7 +12,7 @@ use crate::pins::stored_manifests;
 use crate::replica::complete::News;
 use crate::rows::{self, EntryRow, space};
 use crate::{
-    Access, Base, Feature, Garbage, Io, JournalBase, JournalStart, Keep, Manifest, PinPurpose,
+    Access, Base, Garbage, Io, JournalBase, JournalStart, Keep, Manifest, PinPurpose,
     PruneObstacle, Pruned, Release, ReleaseObstacle, ReleaseStatus, ReleasedFiles, Repair, Replica,
     Result,
 };
@@ -44,8 +44,7 @@ impl Replica {
     #[must_use]
     pub fn awaited_attesters(&self) -> BTreeSet<DeviceId> {
         let (members, all) = (&self.members, self.members.attesters());
-        if !self.all_support(Feature::AbsentBrowsers) || all.iter().all(|it| members.is_browser(it))
-        {
+        if all.iter().all(|it| members.is_browser(it)) {
             return all;
         }
         let votes = |it: &DeviceId| members.state().voters().contains(it);
@@ -206,7 +205,7 @@ impl Replica {
             return Ok(());
         }
         for device in self.peers.greeted() {
-            self.releases.announce_releases(&self.members, &self.peers, device, io.effects);
+            self.releases.announce_releases(&self.members, device, io.effects);
             // The peer may have deleted them meanwhile, so it must acknowledge them again.
             self.peers.doubt_kept(&device, &sets);
             self.peers.offer(&self.members, &self.releases, io, device, &sets)?;
@@ -225,7 +224,7 @@ impl Replica {
         access: &Access,
         seen: &ChainPosition,
     ) -> Result<Result<(), ReleaseObstacle>> {
-        Ok(if let Err(obstacle) = self.may_sign_release(self.release_feature()) {
+        Ok(if let Err(obstacle) = self.may_sign_release() {
             Err(obstacle)
         } else if !self.is_final(access, seen)?
             || !self.not_attested_since(access, seen)?.is_empty()
@@ -236,36 +235,22 @@ impl Replica {
         })
     }
 
-    /// Checks that this device may sign releases, and that all devices support `feature`.
+    /// Checks that this device may sign releases.
     ///
     /// # Errors
     ///
-    /// Returns the obstacle.
-    pub fn may_sign_release(&self, feature: Feature) -> Result<(), ReleaseObstacle> {
-        if !self.members.may_sign_releases(&self.device()) {
-            Err(ReleaseObstacle::NotAdmin)
-        } else if !self.all_support(feature) {
-            Err(ReleaseObstacle::Unsupported(self.peers.lacking(&self.members, feature)))
-        } else {
-            Ok(())
-        }
+    /// Fails unless it is an admin, or in a space an owner's.
+    pub fn may_sign_release(&self) -> Result<(), ReleaseObstacle> {
+        self.members.may_sign_releases(&self.device()).ok_or(ReleaseObstacle::NotAdmin)
     }
 
-    /// Checks that this device may sign a release of attachments only, and that the hosts read it.
+    /// Checks that this device may sign a release of attachments only.
     ///
     /// # Errors
     ///
-    /// Returns the obstacle.
+    /// Fails if it may not.
     pub fn may_release_attachments(&self) -> Result<(), ReleaseObstacle> {
-        let mut outdated = self.lacking(Feature::AttachmentRelease);
-        outdated.retain(|device| self.members.is_cloud_peer(device));
-        if !self.members.may_release_attachments(&self.device()) {
-            Err(ReleaseObstacle::NotAdmin)
-        } else if !outdated.is_empty() {
-            Err(ReleaseObstacle::Unsupported(outdated))
-        } else {
-            Ok(())
-        }
+        self.members.may_release_attachments(&self.device()).ok_or(ReleaseObstacle::NotAdmin)
     }
 
     /// Whether a host may have pruned history for which no trusted checkpoint is known.
@@ -282,12 +267,6 @@ impl Replica {
                 && self.members.vouches_for_checkpoints(&set.author)
                 && !self.is_released(cid)
         }))
-    }
-
-    /// What devices must support to read a release. Builds of level 1 ignore those of a space.
-    #[must_use]
-    pub fn release_feature(&self) -> Feature {
-        if self.members.state().is_space() { Feature::FileSets } else { Feature::Release }
     }
 
     /// The newest position that all awaited devices have attested or passed.
@@ -430,10 +409,8 @@ impl Replica {
         id: &Cid,
         release: &Summary,
     ) -> Result<Option<JournalStart>> {
-        // An older build could not start from the checkpoint that this host would send instead.
         if self.keys.can_read()
             || release.seen.i < self.order.first_position()
-            || !self.all_support(self.release_feature())
             || !can_restore_from(&self.keys, access, release)?
         {
             return Ok(None);

@@ -11,27 +11,22 @@ use crate::logs::write::BATCH_EVENTS_MAX;
 use crate::peers::backlogs::is_full_run;
 use crate::peers::hello::send_hello;
 use crate::peers::offers::NAMES_MAX;
-use crate::peers::set_digests::{Local, is_proposal};
-use crate::peers::support::{Statement, VERSION};
+use crate::peers::set_digests::Local;
 use crate::peers::verified_run::{Contents, current_payloads};
 use crate::peers::{Peer, Peers, is_full};
 use crate::pins::cache::HAS_CACHE;
 use crate::pins::remote::{forget_unnamed, learn_sets};
-use crate::pins::{pins_held, send_blocks};
+use crate::pins::send_blocks;
 use crate::{
-    Access, CloseReason, Effect, Feature, Hello, Io, Message, Replica, Result, RunKey, SetMessage,
-    Tick,
+    Access, CloseReason, Effect, Hello, Io, Message, Replica, Result, RunKey, SetMessage, Tick,
 };
+use rhizome_block::Cid;
 use rhizome_block::planted::{Bug, planted};
-use rhizome_block::{Cid, decode, peek_kind, peek_version};
 use rhizome_cluster::{Certificate, Entry};
 use rhizome_identity::{DeviceId, EpochId};
 use rhizome_log::{ChainPosition, Event, LogId, LogTag, Run, SessionEffect, SessionInput};
 use serde_bytes::ByteBuf;
 use std::collections::BTreeMap;
-
-/// Maximum number of statements that are verified per message.
-const STATEMENTS_MAX: usize = 1024;
 
 impl Replica {
     /// Handles a message. A run may come with its verified contents.
@@ -70,6 +65,8 @@ impl Replica {
         let Self { keys, members, order, peers, damage, releases, transfers, batch, .. } = self;
         match message {
             Message::Hello(hello) => self.greet(io, device, hello)?,
+            // `settle_proposal` has handled it.
+            Message::Compare => {}
             Message::Sets(message) => self.receive_sets(io, device, message)?,
             Message::Introduce => members.send_records(device, 1, io.effects),
             Message::Control { records } => self.take_control(io, device, records)?,
@@ -98,11 +95,10 @@ impl Replica {
                 transfers.take_blocks(members, peers, batch, io, device, blocks)?;
             }
             Message::Damaged { parts } => send_copies(io, device, &parts)?,
-            Message::Copies { blocks } => match blocks.is_empty() && peers.ends_probe(&device) {
-                true => send_base(keys, members, order, peers, io, device)?,
-                false => damage.take_copies(members, peers, batch, io, device, blocks)?,
-            },
-            Message::Seals { seals } => self.receive_seals(io, device, seals)?,
+            Message::Copies { blocks } => {
+                damage.take_copies(members, peers, batch, io, device, blocks)?;
+            }
+            Message::Seals { seals } => self.take_seals(device, &seals, io.effects),
             Message::Begin { base, manifest, certificate } => {
                 self.receive_base(io, device, &base, &manifest, certificate)?;
             }
@@ -133,12 +129,6 @@ impl Replica {
     fn receive_sets(&mut self, io: &mut Io, device: DeviceId, message: SetMessage) -> Result<()> {
         let (peers, local) = self.handshake_parts();
         peers.receive_sets(local, io, device, message)
-    }
-
-    fn receive_seals(&mut self, io: &mut Io, device: DeviceId, items: Vec<ByteBuf>) -> Result<()> {
-        let seals = self.take_support(io, device, items)?;
-        self.take_seals(device, &seals, io.effects);
-        Ok(())
     }
 
     fn receive_order(
@@ -264,10 +254,6 @@ impl Replica {
                     io.effects
                         .extend(parts.map(|heads| Effect::Send(device, Message::Heads { heads })));
                 }
-                // The log waits for the peer's support statement.
-                SessionEffect::Ship { log, .. } if peers.is_outdated(members, &device) => {
-                    todo.extend(peers.step_session(device, SessionInput::Refused(log)));
-                }
                 SessionEffect::Ship { log, after } => {
                     let (to, bytes) = match logs.pack_shipment(forks, io.access, &log, after)? {
                         Some(run) => {
@@ -340,10 +326,8 @@ impl Replica {
             self.peers.iter().filter(waits).map(|(device, _)| *device).collect();
         for device in devices {
             let Some((is_first, hello)) = self.peers.start_greeting(device) else { continue };
-            let Self { keys, members, peers, .. } = self;
-            if is_first
-                && (hello.is_some() || !peers.propose_comparison(keys, members, io, device)?)
-            {
+            let Self { members, peers, .. } = self;
+            if is_first && (hello.is_some() || !peers.propose_comparison(members, io, device)?) {
                 send_hello(&self.members, &self.logs, &self.order, io, device)?;
             }
             if let Some(hello) = hello {
@@ -379,7 +363,7 @@ impl Replica {
                 }
             }
             // Any response makes it send its hello. A removed device already has one.
-            message if is_proposal(&device, &message) => {
+            Message::Compare => {
                 if self.members.state().device(&device).is_none() {
                     io.send(device, Message::Introduce);
                 }
@@ -402,24 +386,23 @@ impl Replica {
         let Hello { control, order: end, heads, pins } = hello;
         forget_unnamed(&self.peers, io.access, device, declined.is_some())?;
         if declined.is_none() {
-            self.transfers.decline_listed(&self.peers, io, device)?;
+            self.transfers.decline_listed(io, device)?;
         }
         learn_sets(&self.keys, &self.members, &self.releases, io, device, &pins)?;
         if self.members.height_of(&control.record).is_some() {
             self.peers.compare_end(&self.members, &self.order, io, device, end)?;
         }
         self.peers.send_control(&self.members, device, io.effects);
-        self.peers.send_support(&self.keys, &self.members, device, io.effects);
         self.members.send_all_newer_records(device, io.effects);
         // Before the order, so that a peer that catches up can pause at the attested positions.
         self.seals.send_seals(device, io.effects);
-        self.releases.announce_releases(&self.members, &self.peers, device, io.effects);
+        self.releases.announce_releases(&self.members, device, io.effects);
         self.peers.ship_order(&self.keys, &self.members, &self.order, io, device)?;
         self.heads_moved(io, device, heads)?;
         self.peers.review_backlogs(&self.logs, &self.forks, io)?;
         // Repeat our heads: they may have moved since our hello, and acknowledge the peer's events.
         self.session_step(io, device, SessionInput::OursMoved(ours))?;
-        self.transfers.want_again(&self.peers, device, io.effects);
+        self.transfers.want_again(device, io.effects);
         self.members.send_lost_epochs(&self.keys, &mut self.peers, device, io.effects);
         self.forks.send_fork_proofs(device, io.effects);
         send_unsequenced_heads(&self.logs, &self.peers, io, device)?;
@@ -452,87 +435,6 @@ impl Replica {
     #[must_use]
     pub fn events_shared_with(&self, device: &DeviceId) -> u64 {
         self.peers.events_shared_with(&self.logs, device)
-    }
-
-    /// Whether `device` is known to support `feature`.
-    #[must_use]
-    pub fn supports(&self, device: &DeviceId, feature: Feature) -> bool {
-        self.peers.supports(device, feature)
-    }
-
-    /// Whether every live device and host, dormant or not, is known to support `feature`. It
-    /// becomes false again when a device is enrolled, until that device's statement arrives.
-    #[must_use]
-    pub fn all_support(&self, feature: Feature) -> bool {
-        self.peers.lacking(&self.members, feature).is_empty()
-    }
-
-    /// The live devices and hosts that are not known to support `feature`.
-    #[must_use]
-    pub fn lacking(&self, feature: Feature) -> Vec<DeviceId> {
-        self.peers.lacking(&self.members, feature)
-    }
-
-    /// Announces `level` until the replica is reopened, to test mixed versions. At level 0 it
-    /// neither sends nor stores statements.
-    pub const fn set_support_level(&mut self, level: u32) {
-        self.peers.set_support_level(level);
-    }
-
-    /// Stores and relays the statements in a [`Message::Seals`], and returns its other items.
-    fn take_support(
-        &mut self,
-        io: &mut Io,
-        from: DeviceId,
-        items: Vec<ByteBuf>,
-    ) -> Result<Vec<ByteBuf>> {
-        let (statements, others): (Vec<_>, Vec<_>) = items.into_iter().partition(|bytes| {
-            peek_kind(bytes) == Some("support") && peek_version(bytes) == Some(VERSION.into())
-        });
-        for bytes in statements.into_iter().take(STATEMENTS_MAX) {
-            let statement = decode::<Statement>(&bytes);
-            let is_own = statement.as_ref().is_ok_and(|it| it.author == from);
-            match statement {
-                Ok(statement) if !self.peers.wants_statement(&self.members, &statement) => {}
-                Ok(statement) if statement.is_authentic() => {
-                    self.store_statement(io, from, statement)?;
-                }
-                _ => {
-                    io.close(from, CloseReason::Misbehaved);
-                    return Ok(Vec::new());
-                }
-            }
-            if is_own {
-                self.peers.close_outdated_browser(&self.members, io, from);
-            }
-        }
-        Ok(others)
-    }
-
-    fn store_statement(&mut self, io: &mut Io, from: DeviceId, statement: Statement) -> Result<()> {
-        let (author, bytes) = self.peers.save_statement(io.access, statement);
-        for peer in self.peers.greeted() {
-            if peer == author {
-                self.support_learned(io, peer)?;
-            } else if peer != from && self.peers.support_level(&peer) > 0 {
-                io.send(peer, Message::Seals { seals: vec![bytes.clone()] });
-            }
-        }
-        Ok(())
-    }
-
-    /// Sends a connected peer the messages that were withheld while its level was unknown.
-    fn support_learned(&mut self, io: &mut Io, device: DeviceId) -> Result<()> {
-        self.peers.send_support(&self.keys, &self.members, device, io.effects);
-        self.releases.announce_releases(&self.members, &self.peers, device, io.effects);
-        if self.members.has_write_rules() {
-            self.peers.ship_order(&self.keys, &self.members, &self.order, io, device)?;
-            let ours = self.logs.durable_heads(&self.batch);
-            self.session_step(io, device, SessionInput::OursMoved(ours))?;
-            self.send_base_to_browser(io, device)?;
-        }
-        self.offer_checkpoint(io, device)?;
-        self.peers.offer(&self.members, &self.releases, io, device, &pins_held(io.access)?)
     }
 
     /// The run after `after` that ends at the last signed head within the bounds of a run.

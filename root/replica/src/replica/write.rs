@@ -196,7 +196,7 @@ impl Replica {
                 schema: original.schema,
                 body: body.clone(),
             };
-            let parts = split_payload(members, payload);
+            let parts = split_payload(payload);
             if let Err(error) = parts.iter().try_for_each(fits) {
                 return Ok(Err(CommandError::Event { source: Arc::new(error) }));
             }
@@ -242,7 +242,7 @@ impl Replica {
             schema: write.schema,
             body: write.body,
         };
-        let mut parts = split_payload(members, payload).into_iter().peekable();
+        let mut parts = split_payload(payload).into_iter().peekable();
         while let Some(payload) = parts.next() {
             let ticket = parts.peek().is_none().then_some(write.ticket);
             match logs.encrypt_event(keys, order, tick, log, &payload) {

@@ -48,14 +48,11 @@ fn only_the_kit_promotes_a_browser_and_a_later_pod_becomes_an_admin() {
 }
 
 #[test]
-fn a_host_serves_an_admin_browsers_checkpoint_to_devices_that_support_it() {
-    for level in [1, 2] {
-        let mut world = hosted();
-        checkpoint(&mut world);
-        let new = world.link(FOUNDER, Browser);
-        world.nodes[new].replica.set_support_level(level);
-        assert_eq!(starts_from_checkpoint(&mut world, new), level == 2);
-    }
+fn a_host_serves_an_admin_browsers_checkpoint() {
+    let mut world = hosted();
+    checkpoint(&mut world);
+    let new = world.link(FOUNDER, Browser);
+    assert!(starts_from_checkpoint(&mut world, new));
 }
 
 #[test]

@@ -102,7 +102,8 @@ fn what_counts_or_is_not_there_is_not_written_again_and_nothing_of_it_is() {
         let refused = world.bring_back(LAPTOP, told.log, events, None).unwrap_err();
         assert_eq!(refused, CommandError::NotQuarantined, "{events:?}");
     }
-    let large = "x".repeat(rhizome_log::EVENT_BYTES_MAX);
+    // More than all the parts of a large write hold.
+    let large = "x".repeat(16 * rhizome_log::EVENT_BYTES_MAX);
     let refused = world.bring_back(LAPTOP, told.log, &[(2, "one"), (3, &large)], None).unwrap_err();
     assert!(matches!(refused, CommandError::Event { .. }), "{refused}");
     assert_eq!(world.effective(LAPTOP), before);

@@ -119,10 +119,8 @@ fn a_rolled_back_host_no_longer_counts_as_a_holder() {
 }
 
 #[test]
-fn home_servers_hostless_pods_and_pods_with_an_older_peer_keep_everything() {
-    let mut mixed = household(Laptop);
-    mixed.nodes[POD].replica.set_support_level(1);
-    for mut world in [household(HomeServer), World::new(Laptop), mixed] {
+fn home_servers_and_hostless_pods_keep_everything() {
+    for mut world in [household(HomeServer), World::new(Laptop)] {
         save(&mut world, POD, &[0]);
         assert_eq!(plan(&world, &CachePolicy { has_selection: true, ..limit(0) }), None);
     }

@@ -103,18 +103,15 @@ fn a_cancelled_release_restores_the_acknowledgements_of_its_sets() {
 }
 
 #[test]
-fn an_absent_browser_holds_up_a_release_only_while_a_device_is_below_level_3() {
-    for level in [2, 3] {
-        let (mut world, _, cloud) = three();
-        let browser = world.link(LAPTOP, Browser);
-        world.nodes[browser].replica.set_support_level(level);
-        world.connect(browser, cloud);
-        world.settle();
-        world.disconnect(browser, cloud);
-        let release = release(&mut world);
-        sign(&mut world, release);
-        assert_eq!(garbage(&world, cloud), if level == 3 { (2, true) } else { (0, false) });
-    }
+fn an_absent_browser_holds_up_no_release() {
+    let (mut world, _, cloud) = three();
+    let browser = world.link(LAPTOP, Browser);
+    world.connect(browser, cloud);
+    world.settle();
+    world.disconnect(browser, cloud);
+    let release = release(&mut world);
+    sign(&mut world, release);
+    assert_eq!(garbage(&world, cloud), (2, true));
 }
 
 #[test]
@@ -187,17 +184,14 @@ fn a_host_that_catches_up_past_a_checkpoint_gets_its_certificate() {
 }
 
 #[test]
-fn a_new_browser_that_only_reaches_the_host_starts_from_a_checkpoint_if_it_supports_that() {
-    for level in [0, 1] {
-        let (mut world, _, cloud) = three();
-        checkpoint(&mut world);
-        let browser = world.link(LAPTOP, Browser);
-        world.nodes[browser].replica.prune_with_peers(true);
-        world.nodes[browser].replica.set_support_level(level);
-        world.connect(browser, cloud);
-        world.settle();
-        assert_eq!(has_begun(&world, browser), level == 1);
-    }
+fn a_new_browser_that_only_reaches_the_host_starts_from_a_checkpoint() {
+    let (mut world, _, cloud) = three();
+    checkpoint(&mut world);
+    let browser = world.link(LAPTOP, Browser);
+    world.nodes[browser].replica.prune_with_peers(true);
+    world.connect(browser, cloud);
+    world.settle();
+    assert!(has_begun(&world, browser));
 }
 
 /// A release of the laptop's only unreleased set, without its first block.

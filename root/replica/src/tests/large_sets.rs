@@ -1,11 +1,10 @@
 //! Manifest trees and bases that exceed a block.
 
 use super::world::World;
-use crate::{BaseLog, Effect, Input, Manifest, Message, PinPurpose, PinSet, SUPPORT_LEVEL, space};
+use crate::{BaseLog, Effect, Input, Manifest, Message, PinPurpose, PinSet, space};
 use rhizome_block::{BLOCK_BYTES_MAX, Block, Cid};
 use rhizome_identity::DeviceKind::{CloudPeer, Laptop, Phone};
 use rhizome_log::LogId;
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 fn checkpoint(blocks: Range<u32>, root: Vec<u8>) -> PinSet {
@@ -19,10 +18,6 @@ fn with_host() -> (World, usize) {
     let host = world.link(0, CloudPeer);
     world.connect(0, host);
     (world, host)
-}
-
-fn layouts(world: &World, at: usize) -> BTreeSet<bool> {
-    world.pins(at).values().map(|(manifest, _)| manifest.is_tree()).collect()
 }
 
 fn set_rows(world: &World, at: usize) -> Vec<Vec<u8>> {
@@ -58,22 +53,6 @@ fn a_long_root_is_stored_in_chunks() {
         (world.nodes[host].shelf.whole(), world.pins(host).pop_first().unwrap());
     let find = |cid: &Cid| stored.iter().find(|one| one.1 == *cid).map(|one| one.2.clone());
     assert!(manifest.with_root(&mut |cid| Ok::<_, ()>(find(cid))).unwrap().root == root);
-}
-
-#[test]
-fn an_older_host_gets_flat_manifests_and_the_trees_after_its_update() {
-    let mut world = World::new(Laptop);
-    world.pin(0, checkpoint(0..600, Vec::new()));
-    let host = world.link(0, CloudPeer);
-    world.nodes[host].replica.set_support_level(0);
-    world.connect(0, host);
-    world.pin(0, checkpoint(0..601, Vec::new()));
-    world.settle();
-    assert_eq!(layouts(&world, host), [false].into());
-    world.disconnect(0, host);
-    world.nodes[host].replica.set_support_level(SUPPORT_LEVEL);
-    world.connect(0, host);
-    assert_eq!(layouts(&world, host), [false, true].into());
 }
 
 #[test]
@@ -113,13 +92,13 @@ fn a_base_of_many_logs_is_stored_in_parts_and_replayed() {
     }
 }
 
-/// The manifest with which a new phone of `level` is told to start, and whether it is blocked.
-fn start_from_tree(level: u32, root_bytes: usize) -> (Option<Manifest>, bool) {
+#[test]
+fn a_new_device_starts_from_a_tree() {
     let mut world = World::new(Laptop);
     world.write(0, "notes", b"pruned");
     let pruned = world.link(0, Laptop);
     let (mut base, proof) = (world.base(0), world.certificates(0).pop().map(Box::new));
-    let PinSet { purpose, cids, mut blocks, root, .. } = checkpoint(0..600, vec![1; root_bytes]);
+    let PinSet { purpose, cids, mut blocks, root, .. } = checkpoint(0..600, vec![1; 10]);
     let mut manifest = Manifest::new(purpose, base.seen, cids, root);
     blocks.extend(manifest.split_if_large());
     blocks.push(manifest.sign(&world.nodes[0].keys.signing));
@@ -127,16 +106,7 @@ fn start_from_tree(level: u32, root_bytes: usize) -> (Option<Manifest>, bool) {
     world.step(pruned, Input::Keep(crate::Ticket(0), blocks));
     world.step(pruned, Input::Begin(crate::Ticket(0), Box::new(base), proof));
     let phone = world.link(0, Phone);
-    world.nodes[phone].replica.set_support_level(level);
     world.connect(pruned, phone);
-    let fetched = world.pins(phone).pop_first().map(|(_, (manifest, _))| manifest);
-    (fetched, !world.nodes[pruned].replica.blocked_until_updated().is_empty())
-}
-
-#[test]
-fn an_older_device_starts_from_a_flat_manifest_or_is_reported() {
-    assert!(start_from_tree(SUPPORT_LEVEL, 10).0.unwrap().is_tree());
-    let flat = start_from_tree(0, 600_000).0.unwrap();
-    assert_eq!((flat.is_tree(), flat.blocks.len(), flat.root.len()), (false, 600, 600_000));
-    assert!(start_from_tree(0, 3 << 20) == (None, true));
+    let (_, (manifest, _)) = world.pins(phone).pop_first().unwrap();
+    assert!(manifest.is_tree());
 }

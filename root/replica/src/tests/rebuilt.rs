@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 #[track_caller]
 fn folds_to_the_same(world: &mut World, at: usize) {
     let told = |rows: Vec<(Vec<u8>, Vec<u8>)>| -> Vec<(Vec<u8>, Vec<u8>)> {
-        let by_peers = [space::KEPT, space::SUPPORT, space::MARK];
+        let by_peers = [space::KEPT, space::MARK];
         rows.into_iter().filter(|(key, _)| !by_peers.contains(&key[0])).collect()
     };
     let before = (told(world.rows(at)), world.nodes[at].replica.applied());

@@ -132,8 +132,7 @@ fn what_turns_up_later_is_set_aside_and_what_honest_devices_built_on_counts() {
 
     // Nothing of that depends on how a replica came to it.
     for keep_rows in [true, false] {
-        let mut rows = world.rows(phone);
-        rows.retain(|(key, _)| keep_rows || key[0] != crate::space::SUPPORT);
+        let rows = world.rows(phone);
         world.reopen(phone, keep_rows);
         assert_eq!(world.rows(phone), rows, "rows are a function of the blocks");
         assert_eq!(world.effective(phone), world.effective(LAPTOP));

@@ -32,7 +32,7 @@ fn outcome(node: &Node) -> Option<Vec<Option<Source>>> {
 /// Rows that follow from blocks: what others keep, they say again.
 fn rows(world: &World, at: usize) -> Rows {
     let rows = world.rows(at).into_iter();
-    rows.filter(|(key, _)| ![crate::space::KEPT, crate::space::SUPPORT].contains(&key[0])).collect()
+    rows.filter(|(key, _)| key[0] != crate::space::KEPT).collect()
 }
 
 /// Opens a node from its blocks alone: it is what it was.

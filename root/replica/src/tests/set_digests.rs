@@ -117,10 +117,10 @@ fn a_pod_learns_which_sets_another_has_evicted_and_offers_none_of_them() {
 }
 
 #[test]
-fn a_peer_that_proposes_nothing_gets_the_list_whatever_level_it_once_had() {
-    for older in [POD, HOST] {
+fn a_peer_that_proposes_nothing_gets_the_list() {
+    for silent in [POD, HOST] {
         let mut world = hosted(70);
-        world.nodes[older].replica.set_support_level(2);
+        world.nodes[silent].replica.set_compared_sets_min(usize::MAX);
         let messages = reconnect(&mut world, POD, HOST);
         let lists =
             messages.iter().filter(|it| matches!(it, Message::Hello(it) if it.pins.len() == 70));

@@ -50,7 +50,7 @@ export async function call(pod, host, request, fields = {}) {
     }
     if (next) return next.result;
     if (socket.closeReason !== UNKNOWN_NAME) throw unreachable(`cannot reach ${host.address}`);
-    const [message, hint] = ['the host does not offer accounts', 'ask its operator to update it'];
+    const [message, hint] = ['the host does not offer accounts', 'check the address'];
     throw new RhizomeError({ code: 'unimplemented', id: 'RZ-0210', message, hint });
   } finally {
     clearTimeout(timer);

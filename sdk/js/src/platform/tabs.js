@@ -13,6 +13,7 @@ import { soon } from '../isolated.js';
 import { joinDevServer } from '../linking.js';
 import { devServer } from '../neighbours.js';
 import { Owner } from '../ownership.js';
+import { PROTOCOL, tabRefusal } from '../protocol.js';
 import { Router } from '../spaces/replica/router.js';
 import { loadReplica } from '../wasm.js';
 import { RemoteRouter } from '../worker/remote.js';
@@ -25,9 +26,6 @@ const BEHIND = 'behind';
 const GENESIS = 'genesis';
 const ACTIVITY = 'activity';
 const END_ALL = 'end-all';
-
-/** Marks a method, so that a leader with an older SDK refuses it instead of ignoring its `space`. */
-const IN_SPACE = ' in a space';
 
 /** Requests that are safe to repeat without the leader's record of its answers. */
 const READS = /^(standing|genesis|activity|\w+\.(get|query|aggregate|read|list|show|history|search|changes|status|overview|pending|holdings|wait|rejected))\b/;
@@ -136,7 +134,6 @@ export class Tabs {
   ask(method, request) {
     if (this.#isClosed) return Promise.reject(this.#lost ?? closed());
     const n = (this.#last += 1);
-    if (/^{"space":/.test(request)) method += IN_SPACE;
     const asked = { method, request, source: this.source };
     asked.answer = new Promise((resolve, reject) => Object.assign(asked, { resolve, reject }));
     this.#asked.set(n, asked);
@@ -212,10 +209,8 @@ export class Tabs {
   }
 
   /** A token for `endAllIfIdle`. */
-  async activity() {
-    const { data } = JSON.parse(await this.ask(ACTIVITY, '{}'));
-    if (!data) throw RhizomeError.aborted('the pod is open in another tab with an older SDK');
-    return data;
+  activity() {
+    return this.#call(ACTIVITY);
   }
 
   /** Ends every handle, unless one may have written since `activity`. Resolves with whether it did. */
@@ -538,16 +533,17 @@ export class Tabs {
   }
 
   #post(message) {
-    if (!this.#closed.signal.aborted) this.#channel?.postMessage({ ...message, from: this.#me });
+    if (!this.#closed.signal.aborted) this.#channel?.postMessage({ ...message, from: this.#me, protocol: PROTOCOL });
   }
 
   #hear(message) {
-    const { kind, from, to } = message;
+    const { kind, from, to, protocol = 1 } = message;
     if (to !== undefined && to !== this.#me) return;
     if (kind === 'hello') {
       if (this.#pod) this.#announce(from);
     } else if (kind === 'leads') {
-      this.#hearLeader(message);
+      if (protocol === PROTOCOL) this.#hearLeader(message);
+      else this.#lose(tabRefusal(protocol, PROTOCOL));
     } else if (kind === SIGNED_OUT) {
       this.#signOut(message.by);
     } else if (kind === 'yield') {
@@ -555,13 +551,20 @@ export class Tabs {
     } else if (kind === 'answer' || kind === 'event' || kind === 'failure') {
       if (from === this.#leader) this.#take(message);
     } else if (this.#pod) {
-      this.#serve(from, message);
+      if (protocol === PROTOCOL) this.#serve(from, message);
+      else this.#refuse(message, tabRefusal(PROTOCOL, protocol));
     }
+  }
+
+  /** Fails a request or a listener of another tab. */
+  #refuse({ kind, n, from: to }, error) {
+    const { code, id, message, hint } = error;
+    if (kind === 'ask') this.#post({ kind: 'answer', answer: refusal(error), n, to });
+    if (kind === 'watch') this.#post({ kind: 'failure', error: { code, id, message, hint }, n, to });
   }
 
   /** Told to all, it is a new term, though the tab may have led before. */
   #hearLeader({ from, to, source, mark }) {
-    // Tabs of an older version tell no mark.
     this.#mark ??= mark;
     if (mark && mark !== this.#mark) {
       // With the site's data go its locks: tabs from before and from after hear each other.
@@ -650,7 +653,7 @@ export class Tabs {
       if (method === BEHIND) return await this.#tellBehind(request);
       if (isLate && method === 'data.batch' && JSON.parse(request).reads?.length > 0) throw wentOver();
       // This tab asks nothing again: it hears its answers before it gives way, or it has died.
-      return await this.#pod.ask(method.replace(IN_SPACE, ''), request, key, tab !== this.#me);
+      return await this.#pod.ask(method, request, key, tab !== this.#me);
     } catch (error) {
       return refusal(error);
     }

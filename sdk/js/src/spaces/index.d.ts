@@ -88,8 +88,8 @@ export interface Space extends Pick<Rhizome, 'connect' | 'files' | 'status' | 'w
   /** An app's committed write rules. */
   rules(app: string): Promise<WriteRules>;
   /**
-   * Replaces an app's write rules; `{}` removes them. Needs an owner who is online. With `force`,
-   * outdated devices stop syncing the space until they are updated.
+   * Replaces an app's write rules; `{}` removes them. Needs an owner who is online. `force` has no
+   * effect.
    */
   setRules(app: string, rules: WriteRules, options?: { force?: boolean }): Promise<void>;
   /** Also revokes all invites and rotates the keys. */

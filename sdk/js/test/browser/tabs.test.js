@@ -185,14 +185,33 @@ test('a tab that cannot close the pod lets others have it all the same', { skip 
   });
 });
 
-test('where a tab of an older version keeps the pod, the others go on with it', { skip }, async (t) => {
-  await asked(t, () => {
-    globalThis.BroadcastChannel = class extends BroadcastChannel {
-      set onmessage(hear) {
-        super.onmessage = (event) => event.data.kind !== 'yield' && hear(event);
-      }
-    };
+/** Runs in a page: its tabs speak protocol 1, which names no number and checks none. */
+function playProtocol1() {
+  globalThis.BroadcastChannel = class extends BroadcastChannel {
+    postMessage({ protocol, ...message }) {
+      globalThis.own = protocol;
+      super.postMessage(message);
+    }
+
+    set onmessage(hear) {
+      super.onmessage = ({ data }) => hear({ data: { ...data, protocol: globalThis.own } });
+    }
+  };
+}
+
+test('tabs of different versions refuse each other, and say which one needs an update', { skip }, async (t) => {
+  const browser = await Browser.start(t);
+  const [old, current] = [await browser.tab(), await browser.tab()];
+  await old.evaluate(playProtocol1);
+  const attempt = (tab) => tab.evaluate(async () => {
+    const written = open().then(() => db.doc('counts/all').set({ n: sdk.increment(1) }, { merge: true }));
+    return written.then(async () => (await db.doc('counts/all').get()).get('n'), ({ id, message }) => `${id} ${message}`);
   });
+  assert.equal(await attempt(old), 1);
+  assert.match(await attempt(current), /^RZ-0210 .*another tab, which runs an older version and needs an update/);
+  await old.evaluate(() => rhizome.close());
+  assert.equal(await attempt(current), 2);
+  assert.match(await attempt(old), /^RZ-0210 .*so this tab needs an update/);
 });
 
 test('closing waits for whoever takes over, however long that takes', { skip }, async (t) => {

@@ -95,23 +95,19 @@ impl Space {
     /// # Errors
     ///
     /// `invalid-argument` for invalid rules, `permission-denied` unless the caller is an owner,
-    /// `unavailable` while offline, and `unimplemented` if a device of the space needs an update.
+    /// and `unavailable` while offline.
     pub async fn set_rules(&self, app: &App, rules: &Rules) -> Result<(), Error> {
-        self.replace_rules(app, rules, false).await
+        let (space, app) = (self.id.clone(), Some(app.name().to_owned()));
+        let request = SetRulesRequest { space, app, rules: serde_json::json!(rules), force: false };
+        self.rhizome.call::<SpaceRulesSet>(&request).await.map(drop)
     }
 
-    /// Like [`Self::set_rules`], but outdated devices stop syncing until they are updated.
+    /// The same as [`Self::set_rules`].
     ///
     /// # Errors
     ///
-    /// As for [`Self::set_rules`]; `unimplemented` only if the space's voter needs an update.
+    /// As for [`Self::set_rules`].
     pub async fn force_rules(&self, app: &App, rules: &Rules) -> Result<(), Error> {
-        self.replace_rules(app, rules, true).await
-    }
-
-    async fn replace_rules(&self, app: &App, rules: &Rules, force: bool) -> Result<(), Error> {
-        let (space, app) = (self.id.clone(), Some(app.name().to_owned()));
-        let request = SetRulesRequest { space, app, rules: serde_json::json!(rules), force };
-        self.rhizome.call::<SpaceRulesSet>(&request).await.map(drop)
+        self.set_rules(app, rules).await
     }
 }

@@ -9,8 +9,8 @@ use rhizome_block::Cid;
 use rhizome_engine::{Cut, EngineError, device_name, release_attachments, release_history_of};
 use rhizome_handlers::files::{Expiry, Versions, all_folders};
 use rhizome_replica::{
-    Command, Feature, JournalBase, KnownSets, Manifest, PinPurpose, PruneObstacle,
-    RELEASE_SETS_MAX, Release, ReleaseObstacle,
+    Command, JournalBase, KnownSets, Manifest, PinPurpose, PruneObstacle, RELEASE_SETS_MAX,
+    Release, ReleaseObstacle,
 };
 use serde_json::{Value as Json, json};
 use std::collections::BTreeSet;
@@ -38,9 +38,8 @@ impl Replica {
         let replica = self.engine.replica();
         let allowed = match self.standing().damaged {
             true => Err(ReleaseObstacle::Unreadable),
-            false => replica.may_sign_release(Feature::AdminBrowsers),
+            false => replica.may_sign_release(),
         };
-        let allowed = allowed.and_then(|()| replica.may_sign_release(Feature::FileSets));
         allowed.map_err(|it| ApiError::from_error(Problem::PRECONDITION, &it))?;
         Ok(replica.has_applied_all())
     }
@@ -72,7 +71,7 @@ impl Replica {
     /// Creates the checkpoint that will replace the history, and returns its order index, or null
     /// while events are missing.
     pub(super) fn begin_forget(&mut self, clock: &mut Clock<'_>) -> Outcome {
-        let allowed = self.engine.replica().may_sign_release(Feature::AdminBrowsers);
+        let allowed = self.engine.replica().may_sign_release();
         allowed.map_err(|it| ApiError::from_error(Problem::PRECONDITION, &it))?;
         self.be_certain(clock)?;
         if self.engine.replica().has_applied_all() && !self.standing().damaged {
@@ -134,10 +133,6 @@ impl Replica {
                 let message = "an owner of this space has a pod, which must free its quota";
                 ApiError::new(Problem::PRECONDITION, message)
                     .hint("on that pod: rhizome snapshot prune --forget-history --space SPACE")
-            }
-            ReleaseObstacle::Unsupported(_) => {
-                ApiError::new(Problem::PEER_VERSION, "the host is too old to free a space's quota")
-                    .hint("ask its operator to update it")
             }
             other => ApiError::from_error(Problem::PRECONDITION, &other),
         };

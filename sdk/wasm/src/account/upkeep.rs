@@ -7,7 +7,7 @@ use crate::spaces::Outcome;
 use rhizome_api::ApiError;
 use rhizome_block::Gather;
 use rhizome_engine::{Absence, dormancy_candidates};
-use rhizome_replica::{Command, Feature, LogStatus};
+use rhizome_replica::{Command, LogStatus};
 use serde_json::Value as Json;
 
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
@@ -52,8 +52,7 @@ impl Replica {
     /// whether nothing is left to do.
     fn replace_checkpoint(&mut self, clock: &mut Clock<'_>) -> Result<bool, ApiError> {
         let is_needed = self.look(|replica, access| {
-            Ok(replica.all_support(Feature::AdminBrowsers)
-                && replica.lacks_trusted_checkpoint(access)?
+            Ok(replica.lacks_trusted_checkpoint(access)?
                 && replica.may_strand_new_devices(access)?)
         });
         if is_needed.map_err(unreadable)? {

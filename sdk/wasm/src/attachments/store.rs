@@ -11,7 +11,7 @@ use rhizome_api::ApiError;
 use rhizome_block::{Block, Cid, Gather};
 use rhizome_identity::{DeviceId, DeviceKind};
 use rhizome_log::{Index, WriteBatch};
-use rhizome_replica::{CommandError, Feature, Input, Manifest, Message, PinSet, has_block, space};
+use rhizome_replica::{CommandError, Input, Manifest, Message, PinSet, has_block, space};
 use rhizome_request::api_error;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -257,9 +257,7 @@ impl Replica {
         self.index.write(WriteBatch { changes }).map_err(unindexed)?;
         self.saved.lacks_fields = true;
         for peer in self.links.peers() {
-            if self.engine.replica().supports(&peer, Feature::FileSets) {
-                self.links.say(&peer, &Message::Declined { pins: pins.clone() });
-            }
+            self.links.say(&peer, &Message::Declined { pins: pins.clone() });
         }
         Ok(())
     }

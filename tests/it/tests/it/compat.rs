@@ -29,6 +29,7 @@ mod data;
 mod features;
 mod hosted;
 pub mod http;
+mod other_protocol;
 mod recording;
 mod reimport;
 mod views;

@@ -3,7 +3,6 @@
 mod clients;
 mod devices;
 mod imports;
-mod mixed;
 mod protocol;
 mod quirks;
 mod released;

@@ -71,12 +71,6 @@ pub async fn reads(node: &Node, id: &str, text: &str) {
     eventually(node, &line, |data| data["document"]["fields"]["text"] == text).await;
 }
 
-/// Waits until `reader` knows the support level of `writer`, which is sent before any write.
-pub async fn hears_from(reader: &Node, writer: &Node) {
-    write(writer, "hello", "here");
-    reads(reader, "hello", "here").await;
-}
-
 #[track_caller]
 fn invite(owner: &Node, flags: &str) -> String {
     let answer = run(owner, format!("space invite Trip {flags}").trim());

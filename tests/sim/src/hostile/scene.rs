@@ -29,7 +29,6 @@ const ROUNDS: u64 = 10;
 /// Plays a script. An error says what honest devices owed.
 pub fn play(entry: &Entry, seed: u64) -> (World, Result<Verdict, String>) {
     let mut world = World::new(seed, DeviceKind::Laptop);
-    crate::merge_rules::establish(&mut world);
     let count = 2 + world.dice.index(2);
     let verdict = act(&mut world, entry, count);
     (world, verdict)

@@ -69,7 +69,8 @@ pub(crate) fn heard(device: &Device, look: &Look) -> String {
         (None, Some(then)) => look.when(then),
         (None, None) => "never".to_owned(),
     };
-    if device.away { format!("{then}, away") } else { then }
+    let then = if device.away { format!("{then}, away") } else { then };
+    if device.needs_update { format!("{then}, needs an update") } else { then }
 }
 
 /// The network path in use, if the device is online.

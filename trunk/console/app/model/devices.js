@@ -30,6 +30,7 @@ export function presenceAndPath(device) {
 
 /** @type {(device: Device, isFull?: boolean) => [label: string, tone: Tone]} */
 export function copyState(device, isFull = false) {
+  if (device.needs_update) return ['Needs an update', 'bad'];
   if (isFull) return ['Full', 'bad'];
   // A browser downloads files only when they are opened.
   const isSynced = device.holds_all || (device.kind === 'browser' && device.behind === 0);

@@ -7,7 +7,6 @@ export const NEEDS_WORDS = 'RZ-0211';
 const TEXTS: Record<string, string> = {
   'RZ-0005': 'Passkeys do not work in this browser. Use your recovery words instead.',
   'RZ-0201': 'The server cannot be reached. Check your connection and try again.',
-  'RZ-0210': 'This server does not offer accounts. Ask its operator to update it.',
   'RZ-0220': 'This sign-up link is no longer valid. Ask for a new one.',
   'RZ-0221': 'This sign-up link is used up. Ask for a new one.',
   'RZ-0223': 'The server is not the one that made this link. Ask for a new link.',

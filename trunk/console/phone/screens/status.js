@@ -60,5 +60,6 @@ const rank = (device) => (device.this ? 0 : device.trusted ? 1 : 2);
 /** @param {Device} device */
 function deviceRow(device) {
   if (device.this) return row('phone', device.name, 'This device');
-  return row(device.kind, device.name, [device.connected ? 'Online' : 'Not connected', !device.trusted && ' · encrypted']);
+  const absence = device.needs_update ? 'Needs an update' : 'Not connected';
+  return row(device.kind, device.name, [device.connected ? 'Online' : absence, !device.trusted && ' · encrypted']);
 }

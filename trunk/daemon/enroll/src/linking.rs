@@ -13,6 +13,7 @@
 //! - `invitation`: the addresses and links shown with a code
 //! - `relink`: a device that was removed is linked again
 
+mod dialling;
 pub mod earlier_data;
 mod invitation;
 mod joining;

@@ -19,13 +19,13 @@ use axum::response::Response;
 use forwarded::Socket;
 use futures_util::{SinkExt, StreamExt};
 use rhizome_channel::{
-    ADDRESS_STREAM, Called, Channel, LINK_NAME, LINK_STREAM, MESSAGE_BYTES_MAX, REACH_STREAM,
-    SESSION_STREAM,
+    ADDRESS_STREAM, Called, Channel, ChannelError, LINK_NAME, LINK_STREAM, MESSAGE_BYTES_MAX,
+    REACH_STREAM, SESSION_STREAM,
 };
 use rhizome_channel::{HOSTS_STREAM, PRESENCE_STREAM, SPACE_PREFIX};
 use rhizome_enroll::linking::{self, Dialer};
 use rhizome_home::clock;
-use rhizome_identity::{DeviceId, SigningKeys};
+use rhizome_identity::{DeviceId, OtherProtocol, PROTOCOL, SigningKeys};
 use rhizome_node::Node;
 use rhizome_node::identity::Identity;
 use rhizome_node::identity::actor::Backlog;
@@ -34,7 +34,7 @@ use rhizome_node::peers::connection::{Connection, SocketConnection};
 use rhizome_node::peers::handshakes::Handshakes;
 use rhizome_node::peers::other_hosts;
 use rhizome_node::peers::session::{self, FRAMES_AT_ONCE, OUTBOX_MAX};
-use rhizome_node::peers::{addresses, last_seen, presence};
+use rhizome_node::peers::{addresses, last_seen, outdated, presence};
 use rhizome_node::timing::Timing;
 use rhizome_replica::Message;
 use rhizome_signup::ACCOUNT_PREFIX;
@@ -66,8 +66,11 @@ const NEWCOMER_BYTES_MAX: u64 = 128 << 10;
 /// How often it is told where the other devices are, if that changed.
 const TOLD: Duration = Duration::from_secs(60);
 
-/// Why a connection is closed, from the range that is free for applications (RFC 6455, 7.4.2).
-const CLOSED: u16 = 4000;
+/// The close code, which names the protocol: from 4000 for protocol 1, in the range that is free
+/// for applications (RFC 6455, 7.4.2).
+const CLOSED: u16 = 3999 + PROTOCOL as u16;
+
+const OTHER_PROTOCOL: &str = "this page and the pod run different versions of Rhizome";
 
 /// What somebody is told who had to make way.
 const CROWDED: &str = "too many connections";
@@ -121,9 +124,23 @@ async fn receive(
         forwarded::relay(socket, first, &owner).await;
         return Err(None);
     }
+    // The handshake of an outdated device goes on, so that the other devices can name it.
+    match called.other_protocol() {
+        Some(OtherProtocol::Older) if node.by_name(called.name()).is_some() => {}
+        Some(_) => return Err(Some(OTHER_PROTOCOL)),
+        None => {}
+    }
     let proven =
         greeted.run(from, timeout(GREETING, greet(node, called, socket))).await.ok_or(CROWDED)?;
     let (name, channel) = proven.ok().flatten().ok_or(UNAUTHENTICATED)?;
+    let channel = match channel {
+        Ok(channel) => channel,
+        Err(ChannelError::Protocol { device, .. }) => {
+            outdated::note_refused(node, &name, device).await;
+            return Err(Some(OTHER_PROTOCOL));
+        }
+        Err(_) => return Err(Some(UNAUTHENTICATED)),
+    };
     if name == LINK_NAME {
         // It has proven nothing yet, so its handshake goes on.
         let wire = Wire::new(socket, channel).hearing(NEWCOMER_BYTES_MAX);
@@ -150,7 +167,11 @@ async fn receive(
 }
 
 /// Both sides prove who they are. Returns what was asked for.
-async fn greet(node: &Node, called: Called, socket: &mut Socket) -> Option<(String, Channel)> {
+async fn greet(
+    node: &Node,
+    called: Called,
+    socket: &mut Socket,
+) -> Option<(String, Result<Channel, ChannelError>)> {
     let name = called.name().to_owned();
     let keys = match name.as_str() {
         // Any page may call so, and would know this computer again by a key that stays. A newcomer
@@ -170,8 +191,7 @@ async fn greet(node: &Node, called: Called, socket: &mut Socket) -> Option<(Stri
     };
     let (answered, answer) = called.answer(&keys);
     socket.send(Packet::Binary(answer.into())).await.ok()?;
-    let channel = answered.finish(&packet(socket).await?).ok()?;
-    Some((name, channel))
+    Some((name, answered.finish(&packet(socket).await?)))
 }
 
 /// The next message with bytes.
@@ -205,7 +225,7 @@ async fn serve(
     let backlog = limits::backlog(node, identity, connection);
     let reason = match identity.handle.peer_up(device, connection, outbox, backlog.clone()).await {
         Ok(()) => {
-            node.tasks().spawn(last_seen::note_come(Arc::clone(identity), device));
+            node.tasks().spawn(last_seen::note_come(node.clone(), Arc::clone(identity), device));
             Timing::get().delay_hello(line.asked_to_close()).await;
             carry(node, identity, (device, connection), &line, wire, (queue, backlog)).await
         }

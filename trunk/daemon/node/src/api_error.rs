@@ -5,6 +5,7 @@ use crate::identity::OpenIdentityError;
 use crate::identity::actor::CLOSING;
 use crate::identity::handle::AskError;
 use rhizome_api::{ApiError, Problem};
+use rhizome_identity::OtherProtocol;
 use rhizome_identity::RecordError;
 use rhizome_net::ConnectError;
 use rhizome_replica::ReplicaError;
@@ -78,8 +79,12 @@ impl From<AskError> for ApiError {
 /// A host could not be dialled. `unreachable` says so where nothing more is known.
 pub fn undialled(error: &ConnectError, unreachable: ApiError) -> ApiError {
     match error {
-        ConnectError::Protocol { .. } => ApiError::from_error(Problem::PEER_VERSION, error)
-            .hint("update rhizome on both devices"),
+        ConnectError::Protocol { protocol, .. } => {
+            ApiError::from_error(Problem::PEER_VERSION, error).hint(match protocol {
+                OtherProtocol::Older => "update Rhizome there, or ask its operator to",
+                OtherProtocol::Newer => UPDATE,
+            })
+        }
         _ => unreachable.caused_by(error),
     }
 }

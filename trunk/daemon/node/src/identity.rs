@@ -106,6 +106,8 @@ pub struct Identity {
     pub links: Mutex<BTreeMap<DeviceId, (u64, Connection)>>,
     /// Why devices were not reached when they were last tried.
     pub missed: Mutex<BTreeMap<DeviceId, Missed>>,
+    /// Which devices need an update, according to peers.
+    pub(crate) outdated_reports: crate::peers::outdated::Reports,
     /// Whether the hosts that are connected are full, as far as they have said.
     pub full_hosts: Mutex<BTreeMap<DeviceId, bool>>,
     /// Room for connections of which it is not known yet whether they belong: each may keep some

@@ -24,6 +24,7 @@
 //! - `inflow`: whether a long one is arriving
 //! - `conversation`: what pods say beside the session, to host, link and recover
 //! - `handshakes`: how many who have proven nothing are heard at once
+//! - `outdated`: which devices need an update
 //! - `last_seen`: when devices were last heard, and why one was not reached
 
 pub mod addresses;
@@ -43,6 +44,7 @@ pub mod inflow;
 pub mod lan;
 pub mod last_seen;
 pub mod other_hosts;
+pub mod outdated;
 pub mod path_probe;
 pub mod presence;
 mod punch;
@@ -59,9 +61,10 @@ use crate::identity::notices::{Notice, NoticeReceiver};
 use crate::identity::{membership, repair};
 use crate::limits;
 use crate::order::voters;
+use crate::storage::Forwarded;
 use addresses::tell_all;
 use rhizome_channel::HOSTS_STREAM;
-use rhizome_identity::{DeviceId, DeviceKind};
+use rhizome_identity::{DeviceId, DeviceKind, OtherProtocol};
 use rhizome_net::Incoming;
 use session::{NOT_OPENED, close, serve};
 use std::sync::Arc;
@@ -78,6 +81,9 @@ pub async fn accept(node: Node) {
     while let Some(incoming) = node.endpoint().accept().await {
         let node = node.clone();
         node.tasks().spawn(async move {
+            if let Some(protocol) = incoming.refused {
+                return note_refusal(&node, &incoming, protocol).await;
+            }
             let incoming = match node.storage() {
                 Some(storage) => storage.route(&node, incoming).await,
                 None => Some(incoming),
@@ -92,6 +98,18 @@ pub async fn accept(node: Node) {
             }
         });
     }
+}
+
+/// A peer with a newer protocol has told its own user. On a host with several nodes, only the
+/// tenant's owner may write its files.
+async fn note_refusal(node: &Node, incoming: &Incoming, protocol: OtherProtocol) {
+    let home = node.by_name(&incoming.name).filter(|_| protocol == OtherProtocol::Older);
+    let Some(home) = home.filter(|home| !limits::refuses(node, home)) else { return };
+    if let Some(storage) = node.storage() {
+        let owner = storage.forward(node, &home, incoming.link.remote_addr(), Forwarded::Browser);
+        let Ok(None) = owner.await else { return };
+    }
+    outdated::note_refused(node, &incoming.name, incoming.peer).await;
 }
 
 async fn answer(node: Node, incoming: Incoming) {

@@ -51,7 +51,7 @@ use rhizome_identity::DeviceId;
 use rhizome_log::{ChainPosition, Index, Overlay};
 use rhizome_net::Link;
 use rhizome_replica::{
-    Command, Feature, KnownSets, LogStatus, Manifest, PinPurpose, Replica, block_bytes, known_sets,
+    Command, KnownSets, LogStatus, Manifest, PinPurpose, Replica, block_bytes, known_sets,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -256,16 +256,6 @@ fn sizes(
     Ok((bytes, own + size(&blocks)?))
 }
 
-/// Whether every cloud peer can store a checkpoint with a manifest tree.
-async fn hosts_read_trees(identity: &Identity) -> Result<bool, ApiError> {
-    let look = identity.handle.look(|replica, _| {
-        let state = replica.control().state();
-        let lacking = replica.lacking(Feature::ManifestTree);
-        lacking.iter().filter_map(|id| state.device(id)).all(rhizome_identity::Device::holds_keys)
-    });
-    Ok(look.await?)
-}
-
 /// The checkpoints that are known.
 pub async fn list(caller: &Caller) -> Result<ListAnswer, ApiError> {
     let identity = caller.identity()?;
@@ -421,12 +411,10 @@ async fn read_all(identity: &Identity, root: Root) -> Result<Vec<(Vec<u8>, Vec<u
 pub async fn current(identity: &Identity) -> Result<Option<String>, ApiError> {
     let look =
         identity.handle.look(|replica, _| replica.has_applied_all().then(|| replica.applied()));
-    let (now, trees_count) = (look.await?, hosts_read_trees(identity).await?);
+    let now = look.await?;
     let known = manifests(identity).await?.into_iter().filter(|(_, manifest, checkpoint, _)| {
         let holds = |one: &Checkpoint| Some(one.base.seen) == now;
-        manifest.author == identity.handle.device
-            && checkpoint.as_ref().is_ok_and(holds)
-            && (trees_count || !manifest.is_tree())
+        manifest.author == identity.handle.device && checkpoint.as_ref().is_ok_and(holds)
     });
     Ok(known.map(|(cid, ..)| cid.to_string()).last())
 }

@@ -93,7 +93,7 @@ async fn dial(
     let dial = Dial::new(node, name, expect).with_key(*credential.secret()).probed();
     dial.connect(addresses).await.map_err(|error| match error.0.first() {
         Some(ConnectError::UnknownName { address: at, .. }) => {
-            let message = format!("the peer at {at} does not serve this space, or needs an update");
+            let message = format!("the peer at {at} does not serve this space");
             ApiError::new(Problem::PEER_REFUSED, message)
         }
         _ => error.explain(unreachable(addresses)),

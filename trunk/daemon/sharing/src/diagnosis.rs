@@ -7,6 +7,7 @@ use rhizome_api::alarm::Alarm;
 use rhizome_api::status::Finding;
 use rhizome_home::clock;
 use rhizome_identity::DeviceId;
+use rhizome_identity::OtherProtocol;
 use rhizome_node::holdings::SPACE;
 use rhizome_node::identity::diagnosis::{self, Remedy};
 use rhizome_node::identity::facts::Facts;
@@ -147,6 +148,13 @@ impl<'a> Advisor<'a> {
             true => self.command(verb),
             false => ASK_FOR_LINK.to_owned(),
         };
+        if let Some(protocol) = health.facts().other_protocol(&voter.id) {
+            let action = match protocol {
+                OtherProtocol::Older => "have it updated; your changes sync afterwards",
+                OtherProtocol::Newer => "update rhizome on this device",
+            };
+            return Some(Finding::problem(SPACE, format!("{who} {protocol}"), action));
+        }
         let (what, action) = match health.fault()? {
             Fault::Forked => (
                 "confirmed two conflicting histories: it was rolled back to an earlier copy, or \

@@ -17,7 +17,7 @@ use tokio::time::timeout;
 /// The voter cancels a forwarded request when the next one arrives. Repeating one is harmless.
 const ATTEMPTS: usize = 3;
 
-/// Returns the voter's response, or `None` if it is offline or runs an older version.
+/// Returns the voter's response, or `None` if it cannot be reached.
 pub(crate) async fn forward(space: &Identity, request: Box<SpaceRequest>) -> Option<Response> {
     let voter = space.handle.look(|it, _| it.control().state().voters().first().copied());
     let link = space.link(&voter.await.ok()??)?;

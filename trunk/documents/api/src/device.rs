@@ -74,6 +74,9 @@ pub struct Device {
     /// Whether it is marked as away, so that other devices do not wait for it.
     #[serde(default)]
     pub away: bool,
+    /// Whether it runs an older version of Rhizome, and cannot sync until it is updated.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_update: bool,
 }
 
 /// Another device's unverified report of contact with a device.

@@ -24,7 +24,7 @@ pub struct SetRulesRequest {
     pub app: Option<String>,
     /// The rules by collection pattern, as in `docs/format/write-rules.md`. `{}` removes them.
     pub rules: Value,
-    /// Proceed even if some devices stop syncing the space until they are updated.
+    /// Has no effect.
     #[serde(default)]
     pub force: bool,
 }

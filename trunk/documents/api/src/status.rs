@@ -23,7 +23,7 @@ pub struct StatusAnswer {
     pub identity: Option<Identity>,
     /// The overall state.
     pub state: State,
-    /// Whether the data is safe. Earlier releases omit it.
+    /// Whether the data is safe.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub safety: Option<crate::safety::Safety>,
     /// The devices, this one first.

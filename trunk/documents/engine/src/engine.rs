@@ -6,7 +6,7 @@ use crate::sealing::Sealing;
 use crate::turn::Turn;
 use crate::voided::VoidedCheck;
 use rhizome_block::Gather;
-use rhizome_doc::{Change, Deferral, DocumentError, Documents};
+use rhizome_doc::{Change, Deferral, DocumentError, Documents, Rules};
 use rhizome_identity::{DeviceId, Genesis};
 use rhizome_log::{BlockLocation, Delivery, Index, IndexError, Overlay, ReadError, WriteBatch};
 use rhizome_replica::{
@@ -148,7 +148,8 @@ impl From<JournalError> for EngineError {
 pub struct Engine {
     pub(crate) replica: Replica,
     pub(crate) documents: BTreeMap<Arc<str>, Documents>,
-    pub(crate) upgrades_fold: bool,
+    /// The merge rules that new batches name.
+    pub(crate) rules: Rules,
     pub(crate) voided_check: VoidedCheck,
     refolded: usize,
     may_defer: bool,
@@ -177,7 +178,7 @@ impl Engine {
         Ok(Self {
             documents,
             replica,
-            upgrades_fold: true,
+            rules: Rules::V2,
             voided_check: VoidedCheck::default(),
             refolded: 0,
             may_defer: false,
@@ -221,9 +222,9 @@ impl Engine {
         self.replica.write_from(incarnation);
     }
 
-    /// Turns off the automatic switch to the newest merge rules, to test the older ones.
-    pub const fn keep_fold_version(&mut self) {
-        self.upgrades_fold = false;
+    /// Writes under other merge rules until the engine is reopened, to test stored histories.
+    pub const fn write_under(&mut self, rules: Rules) {
+        self.rules = rules;
     }
 
     /// Passes every delivery to `observer`, including those of a replay, so that a test can check

@@ -5,10 +5,9 @@ use crate::journal::{Appending, Journal, PendingSync};
 use crate::packing::begin_append;
 use rhizome_block::Gather;
 use rhizome_block::planted::{Bug, planted};
-use rhizome_doc::Rules;
 use rhizome_identity::DeviceId;
 use rhizome_log::{BlockLocation, Delivery, Overlay};
-use rhizome_replica::{Access, CloseReason, CommandError, Effect, Input, Message, Tick};
+use rhizome_replica::{Access, CloseReason, Effect, Input, Message, Tick};
 use std::collections::BTreeSet;
 
 /// One batch under way.
@@ -44,37 +43,15 @@ impl<'a> Turn<'a> {
             }
             _ => {}
         }
-        let (ticket, bodies) = match &mut input {
-            Input::Write(write) => (write.ticket, vec![&mut write.body]),
+        let rules = self.engine.rules;
+        match &mut input {
+            Input::Write(write) => rules.mark(&mut write.body),
             Input::BringBack(wanted) => {
-                (wanted.ticket, wanted.events.iter_mut().map(|(_, body)| body).collect())
+                wanted.events.iter_mut().for_each(|(_, body)| rules.mark(body));
             }
-            _ => return self.step(overlay, input),
-        };
-        let mut rules = if self.engine.replica.uses_newest_fold() { Rules::V2 } else { Rules::V1 };
-        if bodies.iter().any(|body| Rules::required_by(body) > rules) {
-            if let Err(error) = self.upgrade_fold(overlay)? {
-                self.effects.push(Effect::Rejected(ticket, error));
-                return Ok(());
-            }
-            rules = Rules::V2;
+            _ => {}
         }
-        bodies.into_iter().for_each(|body| rules.mark(body));
         self.step(overlay, input)
-    }
-
-    /// Switches the identity to the newest merge rules, durably, if it can.
-    fn upgrade_fold(
-        &mut self,
-        overlay: &mut Overlay<'_>,
-    ) -> Result<Result<(), CommandError>, EngineError> {
-        let mut access = Access { index: overlay, blocks: self.journal };
-        let staged =
-            self.engine.replica.upgrade_fold((self.tick)(), &mut access, &mut self.effects);
-        if staged.is_ok() {
-            self.settle(overlay)?;
-        }
-        Ok(staged)
     }
 
     fn step(&mut self, overlay: &mut Overlay<'_>, input: Input) -> Result<(), EngineError> {
@@ -90,10 +67,6 @@ impl<'a> Turn<'a> {
         overlay: &mut Overlay<'_>,
     ) -> Result<Vec<Delivery>, EngineError> {
         self.settle(overlay)?;
-        if self.engine.upgrades_fold && self.engine.replica.is_fold_upgrade_due() {
-            // After a refusal, the next batch tries again.
-            let _refused = self.upgrade_fold(overlay)?;
-        }
         self.part_from_closed(overlay)?;
         spare_removed(&mut self.effects);
         let (deliveries, effects) = split(std::mem::take(&mut self.effects));

@@ -105,11 +105,9 @@ pub fn command(error: &CommandError) -> ApiError {
         | CommandError::NoAdmin => Problem::NOT_PERMITTED,
         CommandError::NotAdmitted => Problem::NOT_ADMITTED,
         CommandError::OtherKit => Problem::KIT_OTHER,
-        CommandError::Outdated | CommandError::OutdatedVoter => Problem::PEER_VERSION,
+        CommandError::Outdated => Problem::PEER_VERSION,
         CommandError::Gaps => Problem::DAMAGED,
-        CommandError::OldFold | CommandError::Event { .. } | CommandError::TooManyBlocks { .. } => {
-            Problem::TOO_LARGE
-        }
+        CommandError::Event { .. } | CommandError::TooManyBlocks { .. } => Problem::TOO_LARGE,
         _ => Problem::PRECONDITION,
     };
     let told = ApiError::from_error(problem, error);

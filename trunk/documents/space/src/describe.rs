@@ -2,9 +2,9 @@
 
 use crate::keyring::Entry;
 use rhizome_api::space::{self as api, SpaceInfo, SpaceState};
-use rhizome_engine::{device_name, member_name};
+use rhizome_engine::member_name;
 use rhizome_identity::{Invite, MemberId, Role};
-use rhizome_replica::{Feature, Replica};
+use rhizome_replica::Replica;
 
 const ROTATION_DUE: &str = "key rotation is due; it happens when an owner is next online";
 
@@ -39,13 +39,6 @@ pub fn describe(entry: &Entry, replica: Option<&Replica>, now_ms: u64) -> SpaceI
     info.invites = open.map(invite).collect();
     info.warnings.extend(space.is_rotation_due().then(|| ROTATION_DUE.to_owned()));
     info.warnings.extend(entry.key(&own.key.signing).is_none().then(|| KEY_UNKNOWN.to_owned()));
-    // A device without any support level has only not connected yet.
-    for device in &replica.lacking(Feature::WriteRules) {
-        if replica.has_write_rules() && replica.supports(device, Feature::Fold2) {
-            let name = device_name(replica, device);
-            info.warnings.push(format!("{name} needs a Rhizome update to follow the write rules"));
-        }
-    }
     info
 }
 

@@ -134,8 +134,8 @@ impl Pair {
         } else if contents == Contents::Lower {
             Change { add: Vec::new(), end: vec![higher.id] }
         } else {
-            // An older pod may concurrently end `higher` for a conflict copy. Without a new version
-            // here, the path would then have no file.
+            // A stored change of 0.1.2 may concurrently end `higher` for a conflict copy. Without
+            // a new version here, the path would then have no file.
             let kept = derived(Version { parents: vec![higher.id], ..higher.clone() }, now_ms);
             Change { add: vec![kept], end: vec![lower.id, higher.id] }
         })

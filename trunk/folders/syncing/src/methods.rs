@@ -29,7 +29,7 @@ use rhizome_handlers::files::{
     Expiry, Versions, note_change, parse_path, parse_scope, save_folder,
 };
 use rhizome_home::clock;
-use rhizome_node::collection::deleted_folders::check_deletable;
+use rhizome_node::collection::deleted_folders::check_owner;
 use rhizome_node::collection::expiry::expire_now;
 use rhizome_node::{Caller, Identity, Node};
 use std::path::Path;
@@ -189,7 +189,7 @@ pub(crate) async fn expire(
     let replica = replica_of(caller.node(), &known)?;
     let ended_before_ms = request.older_than_ms.map(|ms| clock::now_ms().saturating_sub(ms));
     // A device that was offline may have added versions since the folder was purged.
-    let whole_folder = known.folder.purged && check_deletable(&replica).await.is_ok();
+    let whole_folder = known.folder.purged && check_owner(&replica).await.is_ok();
     let expiry =
         Expiry { confirmed_by: None, ended_before_ms, only_trash: request.trash, whole_folder };
     let versions = Versions::new(&*replica, known.folder.id());

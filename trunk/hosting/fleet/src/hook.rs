@@ -55,7 +55,7 @@ impl SharedStorage for Fleet {
         if incoming.name == server_name(&self.id) {
             incoming = self.respond(node, incoming.link).await?;
         }
-        let Incoming { name, peer, link } = &incoming;
+        let Incoming { name, peer, link, .. } = &incoming;
         let Some(home) = node.by_name(name.strip_prefix(SPACE_PREFIX).unwrap_or(name)) else {
             return Some(incoming);
         };

@@ -145,7 +145,12 @@ async fn accept_forwarded(
     let forwarder = link.peer();
     match conversation {
         Forwarded::Connection(name, peer) => {
-            return Some(Incoming { link: link.on_behalf_of(peer, &name, from)?, name, peer });
+            return Some(Incoming {
+                link: link.on_behalf_of(peer, &name, from)?,
+                name,
+                peer,
+                refused: None,
+            });
         }
         Forwarded::Recovery(identity) => {
             rhizome_host::serve_forwarded_recovery(node, &identity, &link).await;

@@ -29,9 +29,6 @@ pub const INVITES_MAX: usize = 16;
 /// Number of requests per UTC day after which a member enrolls no more devices.
 pub const REQUESTS_MAX: u32 = 128;
 
-/// [`REQUESTS_MAX`] in builds before support level 3, which reject the records beyond it.
-pub const EARLIER_REQUESTS_MAX: u32 = 32;
-
 /// Extra requests for rekeys, and again for the rescue key, so a thief cannot use up the remedy.
 const REQUESTS_RESERVED: u32 = 4;
 
@@ -53,24 +50,15 @@ pub(in crate::control) fn check(
 }
 
 impl SpaceState {
-    /// Checks a request against a daily `limit`, such as [`REQUESTS_MAX`].
-    ///
-    /// # Errors
-    ///
-    /// Fails if its member has used up the limit, including the reserve for rekeys.
-    pub fn check_rate(
-        &self,
-        request: &SpaceRequest,
-        now_ms: u64,
-        limit: u32,
-    ) -> Result<(), SpaceRule> {
+    /// Fails if the member has used up [`REQUESTS_MAX`], and the reserve for rekeys.
+    fn check_rate(&self, request: &SpaceRequest, now_ms: u64) -> Result<(), SpaceRule> {
         let Ok((id, member)) = self.signer(&request.key()) else { return Ok(()) };
         let reserves = match request.body() {
             RequestBody::Join { .. } | RequestBody::Leave => return Ok(()),
             RequestBody::Enroll { .. } => 0,
             RequestBody::Rekey { .. } => 1 + u32::from(request.key() == id.0),
         };
-        let is_within = member.requests_on(now_ms) < limit + reserves * REQUESTS_RESERVED;
+        let is_within = member.requests_on(now_ms) < REQUESTS_MAX + reserves * REQUESTS_RESERVED;
         is_within.then_some(()).ok_or(SpaceRule::TooManyRequests)
     }
 }
@@ -177,7 +165,7 @@ impl Rules<'_> {
             }
             RequestBody::Enroll { device } => {
                 let (id, member) = self.space.signer(&signer)?;
-                self.space.check_rate(request, self.now_ms, REQUESTS_MAX)?;
+                self.space.check_rate(request, self.now_ms)?;
                 let devices = self.space.devices_of(id).count();
                 require(devices < MEMBER_DEVICES_MAX, SpaceRule::TooManyDevices)?;
                 vec![self.new_device(device, member.key.signing)?]
@@ -185,7 +173,7 @@ impl Rules<'_> {
             RequestBody::Rekey { key, keep } => {
                 let (id, _) = self.space.signer(&signer)?;
                 require(keep.len() <= SPACE_DEVICES_MAX, SpaceRule::Malformed)?;
-                self.space.check_rate(request, self.now_ms, REQUESTS_MAX)?;
+                self.space.check_rate(request, self.now_ms)?;
                 self.cut_off(id, keep, by_owner_key)?;
                 vec![*key]
             }

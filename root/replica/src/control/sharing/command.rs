@@ -1,5 +1,6 @@
 //! Turns space commands into control record bodies.
 
+use crate::control::genesis::FOLD_VERSION_RULES;
 use crate::{CommandError, Forks, Logs, Membership, Order, Peers, ReplicaKeys, Tick};
 use rhizome_identity::{
     ChangeVoters, ControlBody, ControlError, DeviceId, LOG_HEADS_MAX, LogHead, MemberId,
@@ -46,7 +47,7 @@ pub enum SpaceCommand {
         /// A host or an owner's device.
         device: DeviceId,
     },
-    /// Switches to the fold version with write rules. Older builds stop there.
+    /// Switches to the fold version with write rules.
     EnableWriteRules,
 }
 
@@ -88,6 +89,12 @@ impl Membership {
         devices.flat_map(|device| logs.heads_of(forks, &device)).take(LOG_HEADS_MAX).collect()
     }
 
+    /// Whether this is a space whose switch to write rules is committed.
+    pub(crate) fn has_write_rules(&self) -> bool {
+        let state = self.control.committed_state();
+        state.fold() >= FOLD_VERSION_RULES && state.is_space()
+    }
+
     /// Prefers a host with free quota as the voter. The vote leaves a host only when it is full.
     pub(crate) fn plan_space_voter(
         &self,
@@ -106,7 +113,6 @@ impl Membership {
         let host = present
             .iter()
             .copied()
-            .filter(|id| self.follows_space_fold(peers, id))
             .find(|id| is_usable_host(id) && !peers.is_left_behind(self, id));
         self.handover(order, host.or(full.contains(voter).then(|| self.device()))?)
     }

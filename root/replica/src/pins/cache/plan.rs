@@ -36,7 +36,6 @@ pub struct CachePolicy {
 pub struct CacheView {
     pub(super) is_on_demand: bool,
     pub(super) may_cache: bool,
-    pub(super) is_supported: bool,
     pub(super) live: BTreeSet<DeviceId>,
     pub(super) evictable: BTreeSet<Cid>,
     /// The manifests of the sets that are being fetched.
@@ -64,7 +63,6 @@ pub struct CachePlan {
 pub struct CacheStamp {
     pub(super) is_on_demand: bool,
     pub(super) may_cache: bool,
-    pub(super) is_supported: bool,
     pub(super) live: BTreeSet<DeviceId>,
     /// How many sets each connected cloud peer has reported.
     pub(super) hosted_sets: Vec<usize>,
@@ -133,9 +131,7 @@ impl CacheView {
             let fitting = policy.room_bytes.map(|it| survey.used_bytes.saturating_add_signed(it));
             let limit = fitting.map_or(limit, |fitting| fitting.min(limit));
             let is_full = survey.used_bytes > limit;
-            // Support is unknown for a moment after each enrollment. That starts no download.
-            change.is_on_demand = (self.is_supported || self.is_on_demand)
-                && (is_full || listed_sets > 0 || policy.has_selection);
+            change.is_on_demand = is_full || listed_sets > 0 || policy.has_selection;
             if is_full && !policy.spares_all {
                 change.evict = survey.evict(&self.evictable, limit - limit / SLACK_DIVISOR);
             }

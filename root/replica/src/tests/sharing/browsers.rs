@@ -3,7 +3,7 @@
 use super::*;
 use crate::{Access, PinSet, Release, RevokeReason};
 use rhizome_block::Block;
-use rhizome_identity::{DeviceKind, EARLIER_REQUESTS_MAX};
+use rhizome_identity::DeviceKind;
 use rhizome_log::Overlay;
 
 impl World {
@@ -63,25 +63,4 @@ fn only_an_owners_browser_in_a_space_without_an_owners_pod_releases_attachments(
     assert_eq!(world.release_all(owner), 1, "the file set stays");
     world.revoke_in_space(next, owner);
     assert_eq!(world.deletable(), 1, "signing out does not cancel the release");
-}
-
-#[test]
-fn the_voter_keeps_to_the_earlier_request_limit_while_a_device_enforces_it() {
-    for (level, refusal) in [(2, Some(SpaceRule::TooManyRequests)), (3, None)] {
-        let (mut world, _) = hosted();
-        let mut ben = world.join(Role::Reader);
-        let invite = world.invite(Role::Reader, 1);
-        let (request, [_, _, keys]) = world.joining(&invite);
-        world.submit(HOST, request).unwrap();
-        let other = world.start(HOST, keys);
-        world.nodes[other].replica.set_support_level(level);
-        world.connect(other, HOST);
-        world.settle();
-        world.disconnect(FOUNDER, HOST);
-        let flood = (0..EARLIER_REQUESTS_MAX + 8).try_for_each(|_| {
-            let (request, key) = world.rekeying(HOST, &ben.key, &[]);
-            world.submit(HOST, request).map(|()| ben.key = key)
-        });
-        assert_eq!(flood.err(), refusal);
-    }
 }

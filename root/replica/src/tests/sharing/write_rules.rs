@@ -1,4 +1,4 @@
-//! The switch to write rules: rosters in the deliveries, and devices that lack support.
+//! The switch to write rules: rosters in the deliveries.
 
 use super::*;
 use rhizome_log::Delivery;
@@ -35,28 +35,6 @@ fn a_late_device_sees_each_role_as_it_was_at_the_event() {
     for at in [FOUNDER, late.at] {
         assert_eq!(owner_flags(&world, at), [None, Some(false), Some(true)]);
     }
-}
-
-#[test]
-fn an_outdated_device_gets_the_events_after_the_switch_once_it_is_updated() {
-    let (mut world, founder) = hosted();
-    let (request, keys) = world.enrolling(HOST, &founder.key);
-    world.submit(HOST, request).unwrap();
-    let old = world.start(HOST, keys);
-    world.nodes[old].replica.set_support_level(1);
-    world.connect(old, HOST);
-    world.post(FOUNDER, "before");
-    world.change(FOUNDER, SpaceCommand::EnableWriteRules).unwrap();
-    world.post(FOUNDER, "after");
-    assert!(world.nodes[old].replica.has_write_rules());
-    assert_eq!((world.effective(old), world.pending(old)), (vec!["before".to_owned()], 0));
-    let handover = Command::Space(SpaceCommand::SetVoter { device: world.id(old) });
-    assert!(world.refused(FOUNDER, handover).is_some());
-
-    world.nodes[old].replica.set_support_level(SUPPORT_LEVEL);
-    world.disconnect(old, HOST);
-    world.connect(old, HOST);
-    assert_eq!(world.effective(old), ["before", "after"]);
 }
 
 #[test]

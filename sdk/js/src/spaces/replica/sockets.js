@@ -1,6 +1,7 @@
 // WebSockets for the space and account conversations. The replica encrypts and decrypts their packets.
 
 import { openSocket } from '../../connection.js';
+import { otherProtocol, peerRefusal } from '../../protocol.js';
 
 export class PacketSocket {
   #socket;
@@ -11,10 +12,14 @@ export class PacketSocket {
   #wake = () => {};
   /** @type {unknown} The reason with which the peer closed the socket. */
   closeReason;
+  /** @type {Error | undefined} */
+  #refusal;
 
   /** @param {string} address */
   constructor(address) {
-    this.#socket = openSocket(address, (/** @type {unknown[]} */ ...[, , reason]) => {
+    this.#socket = openSocket(address, (/** @type {unknown[]} */ ...[, code, reason]) => {
+      const protocol = otherProtocol(code);
+      if (protocol) this.#refusal = peerRefusal(address, protocol);
       this.closeReason = reason;
       this.close();
     });
@@ -30,12 +35,14 @@ export class PacketSocket {
 
   /**
    * Sends packets, and resolves with the next one that arrives, or with nothing if the socket closed.
+   * Rejects if the peer speaks another protocol.
    * @param {string[]} packets
    */
   async exchange(packets) {
     await this.#until(() => this.#isOpen);
     if (!this.#isClosed) for (const packet of packets) this.#socket.send(Uint8Array.fromHex(packet));
     await this.#until(() => this.#received.length > 0);
+    if (this.#refusal) throw this.#refusal;
     return this.#received.shift();
   }
 

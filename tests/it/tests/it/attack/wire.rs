@@ -51,7 +51,7 @@ pub async fn dial_without_certificate(
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(Anybody))
         .with_no_client_auth();
-    tls.alpn_protocols = vec![b"rhizome/1".to_vec()];
+    tls.alpn_protocols = vec![format!("rhizome/{}", rhizome_identity::PROTOCOL).into_bytes()];
     let crypto = quinn::crypto::rustls::QuicClientConfig::try_from(tls)?;
     let endpoint = quinn::Endpoint::client(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))?;
     let config = quinn::ClientConfig::new(Arc::new(crypto));

@@ -80,7 +80,7 @@ pub async fn await_attachments(node: &Node, flags: &[&str]) {
 }
 
 /// The files that a command writes to the folder that is appended to `arguments`.
-fn written_files(node: &Node, arguments: &[&str]) -> Vec<Vec<u8>> {
+pub fn written_files(node: &Node, arguments: &[&str]) -> Vec<Vec<u8>> {
     let target = tempfile::tempdir().unwrap();
     run(node, &[arguments, &[target.path().join("files").to_str().unwrap()]].concat());
     folder::files(target.path()).into_values().collect()

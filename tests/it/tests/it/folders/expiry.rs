@@ -3,7 +3,7 @@
 use super::cache::{evicts_all, hosted};
 use super::harness::{Device, Dir, FOLDER, converge, pair, unsynced_pair};
 use crate::quota::limit;
-use crate::spaces::{admit, eventually, hears_from, person, reads, run, trip, write};
+use crate::spaces::{admit, eventually, person, reads, run, trip, write};
 use crate::support::{Node, PATIENCE, SmallDisk, World, folder, is_long, random, skip, until};
 use rhizome_api::DeviceKind;
 use rhizome_cluster::HistoryPolicy;
@@ -190,7 +190,6 @@ async fn an_owner_forgets_the_history_of_a_space_and_absent_and_new_members_catc
     limit(&cloud, QUOTA).await;
     admit(&ana, &ben);
     reads(&ben, "plan", "Rome").await;
-    hears_from(&ana, &ben).await;
     ben.stop().await;
 
     let mut ana = Device::new(&world, ana);

@@ -1,12 +1,9 @@
-//! Write rules between pods, and across the switch with the latest release.
+//! Write rules between pods.
 
-use super::{admit, attempt, eventually, hears_from, person, reads, refused, run, trip, write};
-use crate::compat::mixed::has_support_level_2;
-use crate::support::{Node, World, add_peer, skip};
-use rhizome_api::DeviceKind;
+use super::{admit, attempt, eventually, run, trip};
+use crate::support::{Node, World};
 use rhizome_sdk::{Allow, App, Code, Rhizome, Rule, Rules};
 use serde_json::{Value as Json, json};
-use std::path::PathBuf;
 
 /// The command that gives Trip's `posts` an author, and lets only that member change them.
 pub(super) fn set_command(world: &World) -> String {
@@ -31,7 +28,6 @@ fn fails(node: &Node, line: &str, id: &str) {
 /// Ana sets the rules while Ben is offline. His forgery is rejected, and his own post accepted.
 async fn set_rules_while_offline(world: &World, ana: &Node, ben: &mut Node, cloud: &mut Node) {
     fails(ben, &set_command(world), "RZ-0102");
-    hears_from(ana, ben).await;
     ben.stop().await;
     run(ana, &set_command(world));
     run(ana, &post(ana, "a"));
@@ -93,52 +89,4 @@ async fn an_embedded_pod_sets_and_enforces_rules() {
     doc.set(&fields).await.unwrap();
     assert_eq!(doc.set(&fields).await.err().map(|it| it.code()), Some(Code::PermissionDenied));
     pod.close().await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_release_syncs_a_space_with_write_rules_once_it_supports_them() {
-    let Some(release) = std::env::var_os("RHIZOME_RELEASE_PROGRAM").map(PathBuf::from) else {
-        return skip("run by `cargo verify mixed`");
-    };
-    let world = World::new();
-    let (mut cloud, mut ben) = (world.host("cloud").await, world.node("Ben").await);
-    let supports_rules = has_support_level_2(&release);
-    (cloud.program, ben.program) = (Some(release.clone()), Some(release));
-    let (ana, (), ()) = tokio::join!(person(&world, "Ana"), cloud.start(), ben.start());
-    ben.create("Ben", DeviceKind::Laptop).await;
-    add_peer(&ana, &cloud).await;
-    run(&ana, "space create Trip");
-    admit(&ana, &ben);
-    if supports_rules {
-        set_rules_while_offline(&world, &ana, &mut ben, &mut cloud).await;
-        fails(&ben, "data update posts/a text=mine --space Trip", "RZ-0504");
-        update(&mut cloud).await;
-        update(&mut ben).await;
-        write(&ana, "after", "seen");
-        reads(&ben, "after", "seen").await;
-        return reject_forgery(&ana, &ben).await;
-    }
-    let forced = format!("{} --force", set_command(&world));
-    refused(&ana, &forced, 11, "update the cloud peer");
-
-    update(&mut cloud).await;
-    write(&ana, "before", "seen");
-    reads(&ben, "before", "seen").await;
-    refused(&ana, &set_command(&world), 11, "Ben");
-    eventually(&ana, &forced, |_| true).await;
-    run(&ana, &post(&ana, "a"));
-    assert!(run(&ana, "space show Trip")["warnings"].to_string().contains("Ben needs"));
-    run(&ben, "data set notes/after text=kept --space Trip --wait copied");
-    fails(&ben, "data get posts/a --space Trip", "RZ-0105");
-    run(&ben, "data set posts/a text=forged --space Trip");
-
-    update(&mut ben).await;
-    reads(&ana, "after", "kept").await;
-    reject_forgery(&ana, &ben).await;
-}
-
-async fn update(node: &mut Node) {
-    node.stop().await;
-    node.program = None;
-    node.start().await;
 }

@@ -1,9 +1,8 @@
 //! An owner continues a space from a backup or a phone that does not know the newest member.
 
 use super::{admit, empty, eventually, invite, person, reads, refused, run, write};
-use crate::support::{Node, World, add_peer, link, skip};
+use crate::support::{Node, World, add_peer, link};
 use rhizome_api::{DeviceKind, Empty, RecoveryKit};
-use std::path::PathBuf;
 
 /// The pods after the loss. Ben and Cleo are stopped.
 struct Survivors {
@@ -32,9 +31,8 @@ async fn words_flag(world: &World, node: &Node) -> String {
     format!("--words-file {}", path.display())
 }
 
-async fn restored_from_backup(world: &World, bens_program: Option<PathBuf>) -> Survivors {
+async fn restored_from_backup(world: &World) -> Survivors {
     let (mut cloud, mut ben) = (world.host("cloud").await, world.node("Ben").await);
-    ben.program = bens_program;
     let (mut laptop, (), ()) = tokio::join!(person(world, "Ana"), cloud.start(), ben.start());
     ben.create("Ben", DeviceKind::Laptop).await;
     add_peer(&laptop, &cloud).await;
@@ -112,7 +110,7 @@ async fn earlier_member_returns_first(Survivors { ana, mut ben, mut cleo }: Surv
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_late_members_changes_return_after_a_restore() {
     let world = World::new();
-    late_member_returns_first(restored_from_backup(&world, None).await).await;
+    late_member_returns_first(restored_from_backup(&world).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -124,22 +122,13 @@ async fn a_late_members_changes_return_after_a_lost_laptop() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn changes_that_depend_on_a_late_member_sync_after_a_restore() {
     let world = World::new();
-    earlier_member_returns_first(restored_from_backup(&world, None).await).await;
+    earlier_member_returns_first(restored_from_backup(&world).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn changes_that_depend_on_a_late_member_sync_after_a_lost_laptop() {
     let world = World::new();
     earlier_member_returns_first(continued_on_phone(&world).await).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_member_on_the_release_syncs_after_a_restore() {
-    let Some(release) = std::env::var_os("RHIZOME_RELEASE_PROGRAM") else {
-        return skip("run by `cargo verify mixed`");
-    };
-    let world = World::new();
-    earlier_member_returns_first(restored_from_backup(&world, Some(release.into())).await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

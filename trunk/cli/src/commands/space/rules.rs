@@ -24,8 +24,8 @@ pub(crate) struct RulesArgs {
     /// Remove the rules, so that every writer may write everything.
     #[arg(long, conflicts_with = "set")]
     clear: bool,
-    /// Proceed even if outdated devices stop syncing the space until they are updated.
-    #[arg(long, requires = "set")]
+    /// Has no effect.
+    #[arg(long, requires = "set", hide = true)]
     force: bool,
 }
 

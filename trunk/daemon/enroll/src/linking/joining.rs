@@ -1,5 +1,6 @@
 //! Becoming a device of an identity that exists: drives the newcomer's machine of `root/identity`.
 
+use super::dialling::{Line, Unreached, dial};
 use super::long_control::whole_admission;
 use super::relink;
 use super::{INPUTS_MAX, refused, unreadable, until};
@@ -8,7 +9,6 @@ use crate::linking::earlier_data::{self, Earlier};
 use rhizome_api::device::{JoinAnswer, JoinEvent, JoinRequest};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{decode, encode};
-use rhizome_channel::{LINK_NAME, LINK_STREAM};
 use rhizome_home::IdentityMeta;
 use rhizome_home::clock::{self, Moment};
 use rhizome_home::platform;
@@ -17,7 +17,6 @@ use rhizome_identity::link::{
     Refusal,
 };
 use rhizome_identity::{DeviceKeys, Genesis, IdentityId, KeyFile};
-use rhizome_net::{Expect, FrameSender, Link};
 use rhizome_node::Caller;
 use rhizome_node::Node;
 use rhizome_node::device_kind;
@@ -32,13 +31,12 @@ use rhizome_node::names::tell_apart;
 use rhizome_node::order::voters::plan_voters;
 use rhizome_node::peers::conversation::SavedJoining;
 use rhizome_node::peers::dial::is_removed;
-use rhizome_node::peers::dialer::Dial;
 use rhizome_replica::Replica;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot};
-use tokio::task::{JoinSet, block_in_place};
+use tokio::task::block_in_place;
 
 /// File of a newcomer's machine, in the pod's folder.
 const NEWCOMER_FILE: &str = "joining";
@@ -51,10 +49,6 @@ const FIRST_SYNC: Duration = Duration::from_secs(60);
 
 /// How often people are told how much has arrived.
 const PROGRESS: Duration = Duration::from_millis(200);
-
-/// How long an address is tried alone. Those of the code come first, and anybody on the network may
-/// have announced the later ones: so this is a round trip of a slow line, and more.
-const ADDRESS_STAGGER: Duration = Duration::from_millis(500);
 
 /// The least time for a response. A slow dial can use up the whole retry interval.
 const RESPONSE_MS_MIN: u64 = 2_000;
@@ -193,7 +187,7 @@ async fn newcomer(
     events: mpsc::Sender<JoinEvent>,
 ) -> Result<JoinAnswer, ApiError> {
     let (joined, line, dialled) = (None, None, String::new());
-    let (unreached, told) = (Vec::new(), events.clone());
+    let (unreached, told) = (Unreached::default(), events.clone());
     let mut joining = JoiningTask {
         node,
         machine,
@@ -310,8 +304,6 @@ pub async fn first_sync(identity: &Identity, told: &mpsc::Sender<JoinEvent>) {
     tracing::info!("initial sync continues in the background");
 }
 
-type Line = (FrameSender, mpsc::Receiver<Vec<u8>>, Link);
-
 /// Drives a newcomer's machine.
 struct JoiningTask<'a> {
     node: &'a Node,
@@ -323,7 +315,7 @@ struct JoiningTask<'a> {
     /// The address at the other end of the line.
     dialled: String,
     /// Why nobody was reached the last time.
-    unreached: Vec<String>,
+    unreached: Unreached,
     /// Who answered, and shows no such code.
     strangers: Vec<String>,
     /// What was said last.
@@ -389,7 +381,10 @@ impl JoiningTask<'_> {
             }
             NewcomerEffect::Send(bytes) => {
                 self.say(&bytes).await;
-                Ok(())
+                // Waiting would not help.
+                let refusal =
+                    self.unreached.other_protocol.take().filter(|_| self.joined.is_none());
+                refusal.map_or(Ok(()), |error| Err(*error)).inspect_err(|_| self.forget())
             }
             NewcomerEffect::ShowDigits(digits) => {
                 self.refuse_if_unfit().await?;
@@ -517,7 +512,7 @@ impl JoiningTask<'_> {
             NewcomerOutcome::Refused(why) => Err(refused(why)),
             NewcomerOutcome::Silence => {
                 let mut message = "timed out waiting for the other device".to_owned();
-                let why = [self.strangers.as_slice(), &self.unreached].concat();
+                let why = [self.strangers.as_slice(), &self.unreached.reasons].concat();
                 if !why.is_empty() {
                     message = format!("{message}: {}", why.join("; "));
                 }
@@ -542,46 +537,6 @@ async fn take_admission(identity: &Arc<Identity>, bytes: &[u8]) -> Result<(), Ap
     identity.home.remove_note(ADMISSION_NOTE);
     identity.wake.notify_one();
     Ok(())
-}
-
-/// Reaches the first address that answers, or says of each why it does not.
-async fn dial(node: &Node, at: &[String]) -> Result<(Line, String), Vec<String>> {
-    let mut tries = JoinSet::new();
-    for (n, address) in (0..).zip(at.iter().cloned()) {
-        let node = node.clone();
-        tries.spawn(async move {
-            tokio::time::sleep(ADDRESS_STAGGER * n).await;
-            open_line(&node, &address).await.map(|line| (line, address))
-        });
-    }
-    let mut unreached = Vec::new();
-    while let Some(Ok(tried)) = tries.join_next().await {
-        match tried {
-            Ok(reached) => return Ok(reached),
-            Err(why) => unreached.extend(why),
-        }
-    }
-    Err(unreached)
-}
-
-async fn open_line(node: &Node, address: &str) -> Result<Line, Vec<String>> {
-    let addresses = [address.to_owned()];
-    let link = Dial::new(node, LINK_NAME, Expect::Any).probed().connect(&addresses).await;
-    let describe = |error| format!("{address}: {error}");
-    let link = link.map_err(|all| all.0.into_iter().map(describe).collect::<Vec<_>>())?;
-    let opened = tokio::time::timeout(ADDRESS_STAGGER, link.open(LINK_STREAM)).await;
-    let opened = opened.ok().and_then(Result::ok);
-    let (sender, mut receiver) =
-        opened.ok_or_else(|| vec![format!("{address}: cannot open a stream")])?;
-    let (said, queue) = mpsc::channel(INPUTS_MAX);
-    node.tasks().spawn(async move {
-        while let Ok(Some(bytes)) = receiver.receive().await {
-            if said.send(bytes.to_vec()).await.is_err() {
-                return;
-            }
-        }
-    });
-    Ok((sender, queue, link))
 }
 
 async fn hear(line: &mut Option<Line>) -> Option<Vec<u8>> {

@@ -39,7 +39,7 @@ impl Session {
         let (sender, messages) = opened.map_err(|error| lost(is_new, &error))?;
         let mut inbox = Inbox { registration, is_new, messages, blocks: None, addresses: None };
         let mut outbox = Outbox { sender, is_new };
-        let is_opening = |it: &Message| matches!(it, Message::Hello(_) | Message::Seals { .. });
+        let is_opening = |it: &Message| matches!(it, Message::Hello(_) | Message::Compare);
         loop {
             match inbox.find(|it| Some(it).filter(is_opening)).await? {
                 Message::Hello(hello) => return Ok(Self { hello, inbox, outbox }),

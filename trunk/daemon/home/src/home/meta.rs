@@ -35,6 +35,9 @@ pub struct IdentityMeta {
     /// When a peer said last that it reaches a device, by device id.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub heard_of: BTreeMap<String, Hearsay>,
+    /// The ids of devices that were refused for an older protocol, and have not connected since.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub outdated: BTreeSet<String>,
     /// When the status first told of a device that was let in, by device id.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub announced_ms: BTreeMap<String, u64>,

@@ -1,4 +1,4 @@
-//! The folders of spaces. They are separate from identities, so older versions ignore them.
+//! The folders of spaces, which are separate from those of identities.
 
 use super::{Home, HomeError, IdentityHome, IdentityMeta};
 use rhizome_identity::{Genesis, IdentityId, KeyFile};

@@ -1,6 +1,4 @@
 //! The sign-up links and their limits, in one record, so that nodes never spend a use twice.
-//!
-//! They are not invitations, which an older host would honour without the limits.
 
 use crate::invitations::{checked_label, new_code};
 use crate::records;

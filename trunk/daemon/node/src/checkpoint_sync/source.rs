@@ -20,7 +20,6 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Why a download stopped.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SyncError {
-    /// An older peer drops the stream, which also counts.
     #[error("the peer does not serve this data")]
     Unavailable,
     #[error("the connection failed or timed out")]

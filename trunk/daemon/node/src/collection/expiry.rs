@@ -19,7 +19,7 @@ use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_home::json_file::{Content, JsonFile};
 use rhizome_identity::DeviceId;
 use rhizome_log::Overlay;
-use rhizome_replica::{Command, Feature, ReleaseObstacle, Replica, known_sets};
+use rhizome_replica::{Command, ReleaseObstacle, Replica, known_sets};
 use serde::{Deserialize, Serialize};
 use std::sync::Mutex;
 use std::time::Duration;
@@ -109,7 +109,7 @@ pub async fn expire_now(
     let _reserve = (!dry_run).then(|| identity.handle.store().borrow_reserve());
     let mut answer = ExpireAnswer { dry_run, ..ExpireAnswer::default() };
     if let Err(obstacle) = may_expire(identity).await? {
-        answer.refused = Some(explain(identity, &obstacle).await);
+        answer.refused = Some(explain(identity, &obstacle));
     } else {
         let expired = expiry.select(versions)?;
         (answer.versions, answer.bytes) = (expired.versions(), expired.bytes());
@@ -161,7 +161,7 @@ async fn daily_pass(identity: &Identity, now_ms: u64) -> Result<Option<String>, 
     match may_expire(identity).await? {
         Ok(()) => {}
         Err(ReleaseObstacle::NotAdmin) => return Ok(None),
-        Err(obstacle) => return Ok(Some(explain(identity, &obstacle).await)),
+        Err(obstacle) => return Ok(Some(explain(identity, &obstacle))),
     }
     let stored = schedule.file.now();
     if stored.release_due {
@@ -206,7 +206,7 @@ async fn run_hooks(identity: &Identity, folder: FolderId) -> Result<bool, ApiErr
 }
 
 async fn may_expire(identity: &Identity) -> Result<Result<(), ReleaseObstacle>, ApiError> {
-    Ok(identity.handle.look(|replica, _| replica.may_sign_release(Feature::FileSets)).await?)
+    Ok(identity.handle.look(|replica, _| replica.may_sign_release()).await?)
 }
 
 /// Asks all devices to attest a position after this device's writes, and waits a moment for them.
@@ -245,7 +245,7 @@ async fn release(identity: &Identity, urgent: bool) -> Result<Option<String>, Ap
             Ok(None)
         }
         Err(ReleaseObstacle::Unsettled) => awaited_devices(identity).await.map(Some),
-        Err(obstacle) => Ok(Some(explain(identity, &obstacle).await)),
+        Err(obstacle) => Ok(Some(explain(identity, &obstacle))),
     }
 }
 

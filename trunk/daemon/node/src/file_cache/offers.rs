@@ -11,7 +11,7 @@ use rhizome_api::ApiError;
 use rhizome_block::{Block, Cid};
 use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_identity::{DeviceId, DeviceKind};
-use rhizome_replica::{Feature, Manifest, Message, PinSet, listed_file_sets, space};
+use rhizome_replica::{Manifest, Message, PinSet, listed_file_sets, space};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -191,7 +191,7 @@ async fn ready_pods(identity: &Identity) -> Result<BTreeMap<DeviceId, u64>, ApiE
         let pods = state
             .devices()
             .filter(|(_, it)| it.is_live() && it.certificate.body().kind != DeviceKind::Browser);
-        Vec::from_iter(pods.map(|(id, _)| id).filter(|id| replica.supports(id, Feature::FileSets)))
+        Vec::from_iter(pods.map(|(id, _)| id))
     });
     let pods = look.await?.into_iter().filter(|pod| is_ready(identity, pod));
     Ok(pods.filter_map(|pod| Some((pod, identity.connections().id(&pod)?))).collect())

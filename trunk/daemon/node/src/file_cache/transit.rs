@@ -8,7 +8,7 @@ use rhizome_api::ApiError;
 use rhizome_block::{BLOCK_BYTES_READ_MAX, Cid};
 use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_identity::{DeviceId, DeviceKind};
-use rhizome_replica::{Feature, Message, WANT_MAX};
+use rhizome_replica::{Message, WANT_MAX};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -111,7 +111,7 @@ async fn suppliers(identity: &Identity) -> Result<Vec<DeviceId>, ApiError> {
             let device = state.device(id).filter(|it| it.is_live());
             device.is_some_and(|it| it.certificate.body().kind != DeviceKind::Browser)
         };
-        peers.retain(|id| is_pod(id) && replica.supports(id, Feature::FileSets));
+        peers.retain(is_pod);
         peers
     });
     let (mut peers, last) = (look.await?, *lock(&identity.file_cache.transit.supplier));

@@ -58,6 +58,7 @@ pub async fn describe(identity: &Identity, device: DeviceId) -> Device {
         holds_all: false,
         attachments_behind: 0,
         away,
+        needs_update: !connected && crate::peers::outdated::all(identity).contains(&device),
         id,
     }
 }

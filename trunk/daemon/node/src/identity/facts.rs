@@ -18,7 +18,7 @@ use rhizome_engine::{device_name, short_device_name};
 pub use rhizome_handlers::removal::{Removed, removed, signer};
 use rhizome_home::IdentityMeta;
 use rhizome_home::clock;
-use rhizome_identity::{DeviceId, EpochId};
+use rhizome_identity::{DeviceId, EpochId, OtherProtocol};
 use rhizome_log::{ChainPosition, Index, LogId, Position};
 use rhizome_net::PeerAddress;
 use rhizome_replica::{Access, Fences, LogStatus, OverruledRemoval, PeerStatus, Replica, Status};
@@ -113,6 +113,8 @@ pub struct Facts {
     /// Those of them that can confirm what is written here, if they vote.
     relayed_voters: BTreeSet<DeviceId>,
     missed: BTreeMap<DeviceId, Missed>,
+    /// The devices that last spoke an older protocol.
+    older: BTreeSet<DeviceId>,
     logs: BTreeMap<LogId, usize>,
     is_space: bool,
     pub(crate) barrier: Arc<Barrier>,
@@ -163,6 +165,7 @@ impl Facts {
         let transports = identity.connections().transports();
         facts.connected = transports.iter().map(|(id, it)| (*id, it.path())).collect();
         facts.missed = identity.missed().clone();
+        facts.older = crate::peers::outdated::all(identity);
         facts.corrupt = crate::file_cache::repairs::corrupt_peers(identity);
         let cloud = facts.others().filter(|one| one.kind == DeviceKind::CloudPeer);
         let cloud = BTreeSet::from_iter(cloud.filter(|it| facts.keeps_copy(it)).map(|it| it.id));
@@ -310,6 +313,7 @@ impl Facts {
             relayed_voters: relayed_voters.collect(),
             relayed,
             missed: BTreeMap::new(),
+            older: BTreeSet::new(),
             logs,
             is_space: state.is_space(),
             barrier: Arc::default(),
@@ -345,6 +349,16 @@ impl Facts {
     #[must_use]
     pub fn missed(&self, device: &DeviceId) -> Option<&Missed> {
         self.missed.get(device).filter(|_| !self.is_connected(device))
+    }
+
+    /// How a device's protocol differs from this one's, if that keeps the two from syncing.
+    #[must_use]
+    pub fn other_protocol(&self, device: &DeviceId) -> Option<OtherProtocol> {
+        match self.missed(device).map(|missed| missed.instead) {
+            _ if self.is_connected(device) || self.relayed.contains_key(device) => None,
+            Some(Instead::OtherVersion(protocol)) => Some(protocol),
+            _ => self.older.contains(device).then_some(OtherProtocol::Older),
+        }
     }
 
     /// Why a host that kept a copy does not any more, as far as can be seen.
@@ -572,6 +586,7 @@ impl Facts {
             holds_all: behind == Some(0) && attachments_behind == 0 && is_intact,
             attachments_behind,
             away: member.dormant,
+            needs_update: self.other_protocol(&member.id) == Some(OtherProtocol::Older),
         }
     }
 

@@ -195,6 +195,7 @@ fn open_over(
         back_ms: 0.into(),
         links: Mutex::default(),
         missed: Mutex::default(),
+        outdated_reports: Default::default(),
         full_hosts: Mutex::default(),
         strangers: Semaphore::new(STRANGERS_MAX),
         is_replaced: AtomicBool::new(false),

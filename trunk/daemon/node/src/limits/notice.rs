@@ -41,7 +41,7 @@ pub(super) async fn send(account: &Account, link: &Link) -> Option<()> {
         let latest = *throttled.borrow_and_update();
         if let Some((limit, _)) = latest.filter(|(_, at)| at.elapsed() < LIFETIME) {
             let (mut sender, _) = link.open(LIMIT_STREAM).await.ok()?;
-            // An older device resets the stream.
+            // A failed notice is repeated.
             let _ = sender.send(&[limit as u8]).await;
             tokio::time::sleep(REPEAT_INTERVAL).await;
         }

@@ -7,7 +7,6 @@
 
 use crate::identity::Identity;
 use crate::identity::facts::Facts;
-use crate::identity::handle::Handle;
 use crate::peers::last_seen;
 use rhizome_cluster::VoterPolicy;
 use rhizome_home::IdentityMeta;
@@ -15,8 +14,8 @@ use rhizome_home::clock;
 use rhizome_identity::{Capability, Device, DeviceId, DeviceKind};
 use rhizome_replica::{Command, Replica};
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Weak};
 use std::time::Duration;
 use tokio::time::timeout;
 
@@ -56,14 +55,7 @@ pub async fn plan_voters(identity: &Arc<Identity>) {
         return;
     }
     if !is_held_up(identity).await {
-        let switched = identity.handle.look(|replica, _| replica.uses_newest_fold()).await;
-        plan(identity, present(identity).await, VoterPolicy::default()).await;
-        if matches!(switched, Ok(false)) {
-            identity
-                .tasks()
-                .spawn(replan_after_fold_switch(Arc::downgrade(identity), identity.handle.clone()));
-        }
-        return;
+        return plan(identity, present(identity).await, VoterPolicy::default()).await;
     }
     let identity = Arc::clone(identity);
     identity.tasks().spawn(async move {
@@ -73,15 +65,6 @@ pub async fn plan_voters(identity: &Arc<Identity>) {
             plan(&identity, connected(&identity), VoterPolicy::default()).await;
         }
     });
-}
-
-/// A new connection can also trigger the switch of merge rules on another admin. That record may
-/// displace the planned change of voters, which is not reissued.
-async fn replan_after_fold_switch(identity: Weak<Identity>, handle: Handle) {
-    let switched = timeout(CURRENT_WITHIN, handle.until(Replica::uses_newest_fold)).await;
-    if let (Ok(Ok(())), Some(identity)) = (switched, identity.upgrade()) {
-        plan(&identity, present(&identity).await, VoterPolicy::default()).await;
-    }
 }
 
 /// Plans for a device that dialled this one and may not do it itself. One end of a link plans:
@@ -106,9 +89,7 @@ pub async fn plan_own_voters(identity: &Identity) {
 
 /// Whoever cannot follow a reform would confirm nothing, and their hello tells.
 async fn hear_who_follows(identity: &Identity) {
-    let is_known =
-        |replica: &Replica| replica.knows_who_follows() && replica.peers_with_old_fold().is_empty();
-    let _ = timeout(HELLO_WITHIN, identity.handle.until(is_known)).await;
+    let _ = timeout(HELLO_WITHIN, identity.handle.until(Replica::knows_who_follows)).await;
 }
 
 async fn plan(identity: &Identity, present: BTreeSet<DeviceId>, policy: VoterPolicy) {

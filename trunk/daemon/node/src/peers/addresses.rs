@@ -3,7 +3,7 @@
 use crate::Node;
 use crate::identity::Identity;
 use crate::order::voters;
-use crate::peers::{is_live, is_trusted, other_hosts};
+use crate::peers::{is_live, is_trusted, other_hosts, outdated};
 use crate::quota::Quota;
 use rhizome_block::{decode, encode};
 use rhizome_channel::{ADDRESS_STREAM, Addresses, is_websocket};
@@ -79,6 +79,9 @@ pub async fn told_addresses(node: &Node, identity: &Identity, device: DeviceId) 
     let mut told = Addresses::new(node.addresses_for(&identity.home), others);
     told.quota_bytes = identity.quota.as_ref().map(Quota::bytes);
     told.full = identity.quota.as_ref().is_some_and(Quota::is_full);
+    if is_trusted(identity, device).await {
+        told.outdated = outdated::refused(identity).into_iter().take(DEVICES_MAX).collect();
+    }
     encode(&told).ok()
 }
 
@@ -100,6 +103,7 @@ pub async fn hear_addresses(identity: Arc<Identity>, link: Link, mut receiver: F
     let known = move |replica: &Replica| replica.control().state().is_live(&device);
     tokio::select! {
         known = identity.handle.until(known) => if known.is_ok() {
+            identity.outdated_reports.set(device, told.outdated.iter().copied().collect());
             voters::hear_room(&identity, device, told.full).await;
             if !is_trusted(&identity, device).await {
                 // A host knows of no other device, and could only mislead.

@@ -7,7 +7,7 @@ use crate::identity::Identity;
 use crate::peers::connection::Connection;
 use rhizome_home::Hearsay;
 use rhizome_home::clock::{self, Moment};
-use rhizome_identity::DeviceId;
+use rhizome_identity::{DeviceId, OtherProtocol};
 use rhizome_net::{ConnectError, NetConfig};
 use std::sync::Arc;
 use std::time::Duration;
@@ -38,7 +38,7 @@ pub enum Instead {
     /// The device itself, which cannot open what it keeps of this identity.
     Unopened,
     /// Somebody who speaks another version of the protocol.
-    OtherVersion,
+    OtherVersion(OtherProtocol),
 }
 
 /// Why a device was not reached the last time it was tried.
@@ -86,7 +86,9 @@ impl Missed {
             ConnectError::WrongKey { .. } => {
                 ("a different device responds at its address".to_owned(), Instead::Renewed)
             }
-            ConnectError::Protocol { .. } => (error.to_string(), Instead::OtherVersion),
+            ConnectError::Protocol { protocol, .. } => {
+                (format!("it {protocol}"), Instead::OtherVersion(*protocol))
+            }
             _ => (error.to_string(), Instead::Silence),
         };
         Self { why, instead }
@@ -124,7 +126,8 @@ pub fn has_outslept_links(since: Moment) -> bool {
 }
 
 /// Notes that the session with a device has begun.
-pub async fn note_come(identity: Arc<Identity>, device: DeviceId) {
+pub async fn note_come(node: Node, identity: Arc<Identity>, device: DeviceId) {
+    super::outdated::note_connected(&node, &identity, device);
     if !identity.hosted && super::is_live(&identity, device).await {
         write(&identity, &[device]);
     } else if identity.hosted && is_stale(&identity, device).await {
@@ -168,7 +171,10 @@ pub async fn note_relayed(identity: &Identity) {
     let word = |(device, by): (&DeviceId, &DeviceId)| {
         (device.to_string(), Hearsay { by: by.to_string(), at_ms })
     };
-    let noted = identity.home.change_meta(|meta| meta.heard_of.extend(relayed.iter().map(word)));
+    let noted = identity.home.change_meta(|meta| {
+        meta.heard_of.extend(relayed.iter().map(word));
+        meta.outdated.retain(|id| !id.parse().is_ok_and(|id| relayed.contains_key(&id)));
+    });
     if let Err(error) = noted {
         tracing::warn!(%error, "cannot save which devices are reachable through peers");
     }

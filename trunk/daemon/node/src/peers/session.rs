@@ -25,7 +25,7 @@ use rhizome_channel::{ADDRESS_STREAM, PRESENCE_STREAM, REACH_STREAM, SESSION_STR
 use rhizome_home::clock::Moment;
 use rhizome_identity::DeviceId;
 use rhizome_net::{FrameReceiver, FrameSender, Link, LinkError};
-use rhizome_replica::{CloseReason, Feature, Message, Replica};
+use rhizome_replica::{CloseReason, Message, Replica};
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -309,7 +309,7 @@ async fn begin(
     if identity.handle.peer_up(device, connection, outbox, backlog).await.is_ok() {
         let reading = read_frames(node.clone(), Arc::clone(identity), device, connection, receiver);
         identity.tasks().spawn(reading.in_current_span());
-        identity.tasks().spawn(last_seen::note_come(Arc::clone(identity), device));
+        identity.tasks().spawn(last_seen::note_come(node.clone(), Arc::clone(identity), device));
         if identity.is_damaged() {
             repair::heal_on_link(identity);
         } else {
@@ -392,11 +392,8 @@ pub async fn takes(
         if quota.note_declined() {
             tell_all(node, identity);
         }
-        let supports = move |replica: &Replica| replica.supports(&device, Feature::FileSets);
-        if identity.handle.look(move |replica, _| supports(replica)).await.unwrap_or(false) {
-            // The device then offers its other sets. The actor may have ended before its links did.
-            let _ = identity.handle.send_to(device, Message::Declined { pins: vec![set] }).await;
-        }
+        // The device then offers its other sets. The actor may have ended before its links did.
+        let _ = identity.handle.send_to(device, Message::Declined { pins: vec![set] }).await;
         return false;
     }
     let duplicates = duplicate_bytes(&identity.handle, message).await;
@@ -415,7 +412,7 @@ pub async fn takes(
 const fn may_cost_much(message: &Message, bytes: usize) -> bool {
     use Message::{Damaged, Hello, Introduce, Refused, Want};
     bytes > 64 << 10
-        || matches!(message, Message::WantReleases { .. } | Message::Sets(_))
+        || matches!(message, Message::WantReleases { .. } | Message::Compare | Message::Sets(_))
         || matches!(message, Hello(_) | Introduce | Want { .. } | Refused { .. } | Damaged { .. })
 }
 

@@ -4,13 +4,13 @@
 //! another thread, and their blocks are kept piece by piece, with writes in between.
 
 use super::source::{Ending, Source};
+use crate::api_error;
 use crate::identity::Identity;
-use crate::{AskError, api_error};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::{Block, Cid};
 use rhizome_engine::Checkpoint;
 use rhizome_home::clock;
-use rhizome_replica::{CommandError, Feature, LogStatus, Outcome, PinSet, block_bytes};
+use rhizome_replica::{LogStatus, Outcome, PinSet, block_bytes};
 use rhizome_store::has_space_for;
 use std::sync::Arc;
 use std::time::Duration;
@@ -107,12 +107,11 @@ pub(super) async fn pin_set(
     })
 }
 
-/// Fails if the checkpoint is too large for the disk or for a manifest, since blocks without a
+/// Fails if the checkpoint is too large for the disk, since blocks without a
 /// manifest stay until the next prune. A dry run decides doubtful cases; `false` means that a
 /// concurrent change interrupted it.
 async fn check_fits(identity: &Identity, source: &Arc<Source>) -> Result<bool, ApiError> {
-    let has_trees = identity.handle.look(|it, _| it.all_support(Feature::ManifestTree)).await?;
-    if has_trees && check_room(identity, source.bytes_max()).is_ok() {
+    if check_room(identity, source.bytes_max()).is_ok() {
         return Ok(true);
     }
     let mut pieces = Arc::clone(source).pieces(identity.home.meta()?.name, clock::now_ms());
@@ -122,10 +121,6 @@ async fn check_fits(identity: &Identity, source: &Arc<Source>) -> Result<bool, A
     }
     let Some(ending) = pieces.finish().await? else { return Ok(false) };
     let set = pin_set(identity, ending, clock::random()).await?;
-    if !has_trees && !set.surely_fits() {
-        let blocks = set.cids.len();
-        return Err(AskError::Refused(CommandError::TooManyBlocks { blocks }).into());
-    }
     check_room(identity, new + new_bytes(identity, &set.blocks)?).map(|()| true)
 }
 

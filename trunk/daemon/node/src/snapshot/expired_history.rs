@@ -102,7 +102,7 @@ pub(super) async fn will_release(identity: &Identity) -> Result<bool, ApiError> 
 }
 
 async fn may_release(identity: &Identity) -> Result<Result<(), ReleaseObstacle>, ApiError> {
-    Ok(identity.handle.look(|it, _| it.may_sign_release(it.release_feature())).await?)
+    Ok(identity.handle.look(|it, _| it.may_sign_release()).await?)
 }
 
 /// Returns what the deletion waits for.
@@ -204,10 +204,8 @@ async fn forgotten_index(identity: &Identity) -> Result<u64, ApiError> {
 
 /// Returns what the release waits for.
 async fn release(identity: &Identity, milestone: &Milestone) -> Result<Option<String>, ApiError> {
-    match may_release(identity).await? {
-        Ok(()) => {}
-        Err(ReleaseObstacle::NotAdmin) => return Ok(None),
-        Err(obstacle) => return Ok(Some(explain(identity, &obstacle).await)),
+    if may_release(identity).await?.is_err() {
+        return Ok(None);
     }
     let (schedule, mut checkpoint) = (&identity.collector.history, manifest_of(milestone)?);
     match plan(identity, PruneAt::Scheduled(checkpoint)).await? {
@@ -224,7 +222,7 @@ async fn release(identity: &Identity, milestone: &Milestone) -> Result<Option<St
     }
     match identity.handle.release_expired(checkpoint, identity.collector.imports()).await? {
         Ok(_) => Ok(None),
-        Err(obstacle) => Ok(Some(explain(identity, &obstacle).await)),
+        Err(obstacle) => Ok(Some(explain(identity, &obstacle))),
     }
 }
 

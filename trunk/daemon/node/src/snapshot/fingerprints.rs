@@ -10,7 +10,7 @@ use rhizome_handlers::files::{APP, ExpiredVersion, all_folders};
 use rhizome_handlers::write::{Wait, write_own};
 use rhizome_home::blocking::block_in_place;
 use rhizome_log::Position;
-use rhizome_replica::{Feature, ReleaseObstacle, Replica};
+use rhizome_replica::Replica;
 use rhizome_request::walk::Walk;
 use rhizome_schema::DocPath;
 
@@ -30,8 +30,8 @@ impl Fingerprints {
     /// Finds none on a device that may not delete them: only an admin or an owner may.
     async fn read(identity: &Identity) -> Result<Self, ApiError> {
         let mut found = Self::default();
-        let may = identity.handle.look(|replica, _| replica.may_sign_release(Feature::FileSets));
-        if may.await? == Err(ReleaseObstacle::NotAdmin) {
+        let may = identity.handle.look(|replica, _| replica.may_sign_release());
+        if may.await?.is_err() {
             return Ok(found);
         }
         for folder in block_in_place(|| all_folders(identity))? {

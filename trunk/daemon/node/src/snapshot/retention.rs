@@ -90,7 +90,7 @@ pub async fn prune(caller: &Caller, request: PruneRequest) -> Result<PruneAnswer
     match released {
         Ok(true) => (answer.released, answer.needed) = (true, None),
         Ok(false) => {}
-        Err(obstacle) => answer.unreleased = Some(explain(&identity, &obstacle).await),
+        Err(obstacle) => answer.unreleased = Some(explain(&identity, &obstacle)),
     }
     if request.forget && answer.needed.is_none() {
         Fingerprints::check_forgotten(&identity).await?;
@@ -119,16 +119,11 @@ async fn prepare_to_forget(caller: &Caller, identity: &Identity) -> Result<(), A
     Ok(())
 }
 
-pub(crate) async fn explain(identity: &Identity, obstacle: &ReleaseObstacle) -> String {
+pub(crate) fn explain(identity: &Identity, obstacle: &ReleaseObstacle) -> String {
     if identity.is_space() && *obstacle == ReleaseObstacle::NotAdmin {
         return "only an owner of the space can free its storage".to_owned();
     }
-    let ReleaseObstacle::Unsupported(devices) = obstacle else { return obstacle.to_string() };
-    let mut names = Vec::new();
-    for device in devices {
-        names.push(describe(identity, *device).await.name);
-    }
-    format!("{obstacle} ({})", names.join(", "))
+    obstacle.to_string()
 }
 
 async fn describe_outcome(caller: &Caller, outcome: PruneOutcome) -> Result<PruneAnswer, ApiError> {
@@ -387,10 +382,7 @@ pub(super) async fn plan(
 /// Whether data has changed since the newest checkpoint, and that is a day old. Checkpoints that
 /// other devices pinned count, so that a host does not receive one per device.
 async fn is_daily_due(identity: &Identity, now_ms: u64) -> Result<bool, ApiError> {
-    // An older host that was added later needs a checkpoint with a flat manifest.
-    let trees_count = snapshot::hosts_read_trees(identity).await?;
-    let all = snapshot::manifests(identity).await?.into_iter().rev();
-    let newest = all.filter(|one| trees_count || !one.1.is_tree()).find_map(|one| one.2.ok());
+    let newest = snapshot::manifests(identity).await?.into_iter().rev().find_map(|one| one.2.ok());
     if newest.as_ref().is_some_and(|one| now_ms.abs_diff(one.made_ms) < CHECKPOINT_AGE_MS_MAX) {
         return Ok(false);
     }
@@ -490,16 +482,12 @@ mod tests {
         assert_eq!(checkpoints_and_warnings(48).await, (1, 0), "unchanged");
         write().await;
         assert_eq!(checkpoints_and_warnings(23).await, (1, 0));
-        // A device without a support level forces a flat manifest, which this name exceeds.
-        let keys = rhizome_identity::DeviceKeys::from_bytes(&[7; 64]);
-        let root = identity.home.genesis().unwrap().root();
-        let acceptance = rhizome_identity::Acceptance::of(&keys, root, DeviceKind::Phone);
-        let (signature, name) = (acceptance.sign(&keys.signing), "old".to_owned());
-        let admit = rhizome_replica::Command::Admit { acceptance, signature, name };
-        identity.handle.command(admit).await.unwrap();
-        identity.home.change_meta(|meta| meta.name = "n".repeat(2 << 20)).unwrap();
+        // A checkpoint holds the identity's name, so it fails while that is unreadable.
+        let files = ["meta.json", "meta.json.copy"].map(|name| identity.home.dir().join(name));
+        let intact = std::fs::read(&files[0]).unwrap();
+        files.iter().for_each(|file| std::fs::write(file, "{").unwrap());
         assert_eq!(checkpoints_and_warnings(24).await, (1, 1));
-        identity.home.change_meta(|meta| meta.name = "ana".to_owned()).unwrap();
+        files.iter().for_each(|file| std::fs::write(file, &intact).unwrap());
         assert_eq!(checkpoints_and_warnings(24).await, (2, 0));
         drop(identity);
         node.stop().await;

@@ -117,12 +117,12 @@ pub async fn read_or_set(
     let look = replica.handle.look(|it, _| {
         let members = it.control().state().space().into_iter().flat_map(SpaceState::members);
         let owners = members.filter(|(_, member)| member.is_owner()).count();
-        (it.may_sign_release(it.release_feature()) != Err(ReleaseObstacle::NotAdmin), owners)
+        (it.may_sign_release().is_ok(), owners)
     });
     let (may_change, owners) = look.await?;
     if let Some(wanted) = Retention::requested(&request)? {
         if !may_change {
-            let why = super::retention::explain(&replica, &ReleaseObstacle::NotAdmin).await;
+            let why = super::retention::explain(&replica, &ReleaseObstacle::NotAdmin);
             let message = format!("cannot set the history retention: {why}");
             return Err(ApiError::new(Problem::NOT_PERMITTED, message));
         }

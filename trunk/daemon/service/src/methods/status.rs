@@ -25,7 +25,7 @@ use rhizome_enroll::linking::relink::{CARRY_OVER, OVERRULED};
 use rhizome_home::IdentityHome;
 use rhizome_home::clock;
 use rhizome_home::disk_space::{FREE_BYTES_LOW, folder_bytes};
-use rhizome_identity::{DeviceId, IdentityId};
+use rhizome_identity::{DeviceId, IdentityId, OtherProtocol};
 use rhizome_log::ChainPosition;
 use rhizome_node::Caller;
 use rhizome_node::Node;
@@ -308,7 +308,7 @@ fn state(identity: &Identity, facts: &Facts, answer: &StatusAnswer) -> State {
         return back;
     }
     let trouble = trouble(identity, facts, answer.storage.free_bytes);
-    let others = [replaced, estranged, disowned, unopened, other_version, left_behind, split, full];
+    let others = [replaced, estranged, disowned, unopened, left_behind, split, full, other_version];
     let others = || others.into_iter().find_map(|is| is(facts));
     trouble.or_else(others).unwrap_or_else(|| travelling(facts, answer))
 }
@@ -349,15 +349,26 @@ fn unopened(facts: &Facts) -> Option<State> {
     Some(attention(format!("{} cannot open its copy", member.name), action))
 }
 
-/// A host answers, and cannot be talked to.
+/// Peers speak another protocol. An outdated device that is marked as away alarms nobody.
 fn other_version(facts: &Facts) -> Option<State> {
-    let is_other = |one: &&Member| {
-        let missed = facts.missed(&one.id).filter(|_| one.kind == DeviceKind::CloudPeer);
-        missed.is_some_and(|missed| missed.instead == Instead::OtherVersion)
-    };
-    let name = &facts.others().find(is_other)?.name;
-    let action = "update rhizome here, or ask its operator to update";
-    Some(attention(format!("{name} uses another protocol version"), action))
+    let with = |it| facts.others().filter(move |one| facts.other_protocol(&one.id) == Some(it));
+    if let Some(newer) = with(OtherProtocol::Newer).next() {
+        let reason = format!("{} {}", newer.name, OtherProtocol::Newer);
+        return Some(attention(reason, "update rhizome on this device"));
+    }
+    let older = Vec::from_iter(with(OtherProtocol::Older).filter(|one| !one.dormant));
+    let names = Vec::from_iter(older.iter().map(|one| one.name.as_str())).join(", ");
+    let action =
+        match older.iter().map(|one| one.kind).max_by_key(|it| *it == DeviceKind::CloudPeer)? {
+            DeviceKind::CloudPeer => "ask the cloud peer's operator to update Rhizome".to_owned(),
+            DeviceKind::Browser if older.len() == 1 => {
+                format!("reopen or update the app on {names}")
+            }
+            _ => format!("update Rhizome on {names}"),
+        };
+    let needs = if older.len() == 1 { "needs" } else { "need" };
+    let reason = format!("{names} {needs} an update to sync with this device");
+    Some(attention(reason, &format!("{action}; changes are kept until then")))
 }
 
 /// A device holds what a reform went back on. Unless it is going back just now, it cannot.

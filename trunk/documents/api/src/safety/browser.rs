@@ -18,6 +18,8 @@ pub struct BrowserStatus<'a> {
     pub overruled: bool,
     /// Whether other devices write a newer format.
     pub outdated: bool,
+    /// The name of a device or host that runs an older version, and cannot sync.
+    pub outdated_peer: Option<&'a str>,
     /// Whether its storage is damaged.
     pub damaged: bool,
     /// Whether a device sent contradictory data.
@@ -91,7 +93,8 @@ fn fault(status: &BrowserStatus<'_>) -> Option<Safety> {
         (status.voided, "Some confirmed changes were undone. Review them under Conflicts."),
     ];
     let own = faults.iter().find(|(applies, _)| *applies).map(|(_, sentence)| *sentence);
-    Some(alarm("attention", own.or(status.space_fault)?))
+    let update = status.outdated_peer.map(|name| format!("{name} needs an update to sync again."));
+    Some(alarm("attention", own.or(update.as_deref()).or(status.space_fault)?))
 }
 
 /// A guest's own evidence, and its verdict if its spaces have other copies.
@@ -152,6 +155,8 @@ mod tests {
         check(&BrowserStatus { damaged: true, ..synced() }, Alarm, "attention");
         check(&BrowserStatus { voided: true, ..synced() }, Alarm, "attention");
         check(&BrowserStatus { space_fault: Some("Damaged."), ..synced() }, Alarm, "attention");
+        let old = of_browser(&BrowserStatus { outdated_peer: Some("laptop"), ..synced() });
+        assert_eq!((old.level, &*old.sentence), (Alarm, "laptop needs an update to sync again."));
         let unsent = BrowserStatus { changes_only_here: 2, attachments_only_here: 1, ..synced() };
         check(&unsent, Waiting, "syncing");
         assert_eq!(of_browser(&unsent).sentence, "2 changes and 1 file saved only here so far.");

@@ -10,8 +10,8 @@ use rhizome_block::{BLOCK_BYTES_MAX, Cid};
 use rhizome_doc::{Batch, Op};
 use rhizome_log::ChainPosition;
 use rhizome_replica::{
-    Access, ExpiredFiles, Feature, KnownSets, Manifest, RELEASE_SETS_MAX, Release, ReleaseObstacle,
-    Replica, ReplicaError, Survivors, known_sets, stored_bytes,
+    Access, ExpiredFiles, KnownSets, Manifest, RELEASE_SETS_MAX, Release, ReleaseObstacle, Replica,
+    ReplicaError, Survivors, known_sets, stored_bytes,
 };
 
 /// The survivors of a release must fit in a block together with its sets.
@@ -96,7 +96,7 @@ impl FileExpiry {
         replica: &Replica,
         access: &Access<'_, '_>,
     ) -> Result<Option<Planned>, ReplicaError> {
-        if let Err(obstacle) = replica.may_sign_release(Feature::FileSets) {
+        if let Err(obstacle) = replica.may_sign_release() {
             return Ok(Some(Err(obstacle)));
         }
         // A device that has not attested a deletion may still use that version.

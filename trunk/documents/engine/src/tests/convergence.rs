@@ -5,6 +5,7 @@ mod write_rules;
 
 use super::random_writes::{self, Dice, PATHS};
 use super::*;
+use rhizome_doc::Rules;
 use rhizome_identity::{Acceptance, DeviceId};
 use rhizome_replica::Message;
 
@@ -26,14 +27,6 @@ pub(super) fn keys(number: u8) -> DeviceKeys {
 }
 
 impl Device {
-    fn upgrade_fold(&mut self) {
-        let mut access = Access { index: &mut Overlay::new(&self.index), blocks: &self.shelf };
-        let tick = Tick { now_ms: 1, entropy: [3; 32] };
-        self.engine.replica.upgrade_fold(tick, &mut access, &mut Vec::new()).unwrap();
-        self.work_at_once(Vec::new()).unwrap();
-        assert!(self.engine.replica().uses_newest_fold());
-    }
-
     pub(super) fn admit(&mut self, keys: &DeviceKeys) {
         let acceptance = Acceptance::of(keys, self.genesis.root(), DeviceKind::Browser);
         let (signature, name) = (acceptance.sign(&keys.signing), "tab".to_owned());
@@ -128,13 +121,12 @@ impl Device {
 /// everything and does not order, and what was sent. A fourth is admitted and silent.
 fn history(dice: &mut Dice) -> (Device, Vec<Sent>) {
     let mut laptop = Device::new();
-    if dice.0 % 2 == 1 {
-        laptop.upgrade_fold();
-    }
+    let rules = if dice.0 % 2 == 1 { Rules::V2 } else { Rules::V1 };
     (1..=3).for_each(|number| laptop.admit(&keys(number)));
     let mut sent = Vec::from_iter(laptop.order_after(0));
     let [one, other] = [1, 2].map(|number| laptop.newcomer(keys(number)));
     let mut devices = [laptop, one, other];
+    devices.iter_mut().for_each(|device| device.engine.write_under(rules));
     devices.iter_mut().for_each(|device| device.hear(&sent));
     for _ in 0..WRITES {
         let ordered = devices[0].engine.replica().status().end.i;

@@ -1,7 +1,6 @@
 //! Batches that span several events.
 
 use super::*;
-use rhizome_replica::CommandError;
 
 fn large_write() -> Input {
     let value = Fields::from([("title".into(), Value::Text("x".repeat(1_000_000)))]);
@@ -23,13 +22,4 @@ fn a_large_batch_has_small_blocks_and_is_atomic_wherever_the_journal_ends() {
         results.insert(["n/a", "n/b"].map(|path| device.title(path).is_some()));
     }
     assert_eq!(results, [[false; 2], [true; 2]].into());
-}
-
-#[test]
-fn a_large_batch_is_refused_while_a_device_may_be_an_older_build() {
-    let mut device = Device::new();
-    device.admit(&DeviceKeys::from_bytes(&[1; 64]));
-    let effects = device.work(large_write()).unwrap();
-    assert!(matches!(effects[..], [Effect::Rejected(_, CommandError::OldFold)]), "{effects:?}");
-    assert!(!device.engine.replica().uses_newest_fold() && device.title("n/a").is_none());
 }

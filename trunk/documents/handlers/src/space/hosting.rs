@@ -6,7 +6,7 @@ use rhizome_api::space::Role;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Gather;
 use rhizome_identity::{Acceptance, DeviceId, DeviceKind, SpaceRule};
-use rhizome_replica::{Command, CommandError, Replica, SpaceCommand};
+use rhizome_replica::{Command, Replica, SpaceCommand};
 use rhizome_space::{Person, Request, Response, error};
 
 impl Membership {
@@ -61,10 +61,6 @@ impl Membership {
         if !self.soon(space, move |it| it.reaches_voter(&device)).await {
             let message = "cannot connect to the cloud peer's copy of the space";
             return Err(ApiError::new(Problem::PEER_UNREACHABLE, message).hint("rhizome status"));
-        }
-        // Its support statement follows its hello.
-        if !self.soon(space, move |it| it.follows_space_fold(&device)).await {
-            return Err(error::command(&CommandError::OutdatedVoter));
         }
         let has_vote = move |it: &Replica| it.control().committed_state().voters() == [device];
         let moved = self.run(space, Command::Space(SpaceCommand::SetVoter { device })).await;

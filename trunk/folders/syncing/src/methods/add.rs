@@ -17,9 +17,8 @@ use rhizome_files::{Folder, FolderId, NoteScope};
 use rhizome_folder::{Action, Config, Engine, Observer, Pause};
 use rhizome_handlers::files::{folder_name, folder_named, save_folder, stored_folder};
 use rhizome_home::blocking::block_in_place;
-use rhizome_identity::DeviceKind;
 use rhizome_node::{Caller, Identity, Node, api_error};
-use rhizome_replica::{Feature, Replica};
+use rhizome_replica::Replica;
 use rhizome_space::keyring;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
@@ -55,9 +54,6 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
     let mut folder = stored.clone().unwrap_or_else(|| entry.new_folder());
     if entry.notes && !folder.notes {
         block_in_place(|| make_vault(&replica, &mut folder))?;
-        if folder.separate_notes {
-            check_separate_vaults(&replica).await?;
-        }
     }
     let is_new = stored.as_ref() != Some(&folder);
     check_allowed(&entry, &condition, is_new)?;
@@ -104,22 +100,6 @@ fn make_vault(replica: &Identity, folder: &mut Folder) -> Result<(), ApiError> {
     folder.separate_notes = rhizome_handlers::files::folders(replica)?.iter().any(is_main);
     folder.notes = true;
     rhizome_handlers::files::check_vault(replica, folder)
-}
-
-/// An older pod would write the new vault's notes into every vault that it syncs, and deleting them
-/// there would delete them everywhere. Hosts and browsers sync no directory.
-async fn check_separate_vaults(replica: &Identity) -> Result<(), ApiError> {
-    let look = replica.handle.look(|it, _| {
-        let (state, lacking) = (it.control().state(), it.lacking(Feature::SeparateVaults));
-        let mut devices = lacking.iter().filter_map(|id| state.device(id));
-        devices.any(|one| one.holds_keys() && one.certificate.body().kind != DeviceKind::Browser)
-    });
-    if !look.await? {
-        return Ok(());
-    }
-    let message = "cannot add a second vault: some computers run an older version, which would mix \
-                   the vaults, or have not connected; update or remove them";
-    Err(ApiError::new(Problem::PRECONDITION, message).hint("rhizome device list"))
 }
 
 /// Scans a directory that is about to stop being upload-only. A deletion that no scan has seen

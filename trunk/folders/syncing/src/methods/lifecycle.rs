@@ -12,7 +12,7 @@ use rhizome_handlers::files::{
     Expiry, FolderChange, Versions, change_folder, check_vault, folder_name, folders, stored_folder,
 };
 use rhizome_home::blocking::block_in_place;
-use rhizome_node::collection::deleted_folders::{check_deletable, check_owner};
+use rhizome_node::collection::deleted_folders::check_owner;
 use rhizome_node::collection::expiry::expire_now;
 use rhizome_node::{Caller, Identity, Node};
 use std::sync::Arc;
@@ -61,7 +61,7 @@ pub(crate) async fn purge(
 /// Marks a folder as deleted, and stops syncing it on this device.
 async fn mark(node: &Node, known: &Known, dry_run: bool) -> Result<DeleteAnswer, ApiError> {
     let replica = documented(node, known)?;
-    check_deletable(&replica).await?;
+    check_owner(&replica).await?;
     let (folder, files_not_here) = (known.status(node)?, count_not_here(&replica, known)?);
     if !dry_run && !known.folder.is_deleted() {
         toggle(&replica, &known.folder).await?;

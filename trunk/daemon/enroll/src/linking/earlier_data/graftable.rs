@@ -10,7 +10,7 @@ use rhizome_node::api_error;
 use rhizome_node::documents::quarantine;
 use rhizome_node::documents::totals::count;
 use rhizome_node::identity::Identity;
-use rhizome_replica::{Access, LogStatus, Replica};
+use rhizome_replica::{LogStatus, Replica};
 use rhizome_request::walk::{Walk, apps};
 use rhizome_schema::DocPath;
 
@@ -34,10 +34,6 @@ pub async fn obstacle(earlier: &Identity, to: &Identity) -> Result<Option<&'stat
         .look(|replica, _| replica.control().state().devices().any(|(_, one)| one.is_given_up()));
     if gave_up.await? {
         return Ok(Some("writes from an abandoned device would stay pending forever"));
-    }
-    let fold = |replica: &Replica, _: &Access<'_, '_>| replica.control().state().fold();
-    if earlier.handle.look(fold).await? > to.handle.look(fold).await? {
-        return Ok(Some("its history uses merge rules that the other devices may not know"));
     }
     if has_refusals(earlier)? {
         return Ok(Some("rejected changes might be applied"));

@@ -27,7 +27,7 @@ const SENTINEL: &[u8] = &[ENTRY_SPACE, 0xff];
 /// Points where the worker can be paused: the scanned space, and whether the copy is complete.
 const SCANNING: (u8, bool) = (VIEW_SPACE, false);
 const PLANNED: (u8, bool) = (space::EVENT, false);
-const COPIED: (u8, bool) = (space::SUPPORT, true);
+const COPIED: (u8, bool) = (space::LISTED, true);
 
 type Rows = Vec<(Vec<u8>, Vec<u8>)>;
 

@@ -1,4 +1,4 @@
-//! Builds the latest release from Git history, and syncs it with this build.
+//! Builds the latest release from Git history, and updates its pods to this build.
 
 use crate::Options;
 use crate::build::{self, target, workspace};
@@ -6,7 +6,7 @@ use crate::step::{Outcome, Step, all};
 use std::path::Path;
 
 /// The commit of the latest release.
-const RELEASE: &str = "250cd8e3";
+const RELEASE: &str = "aaf5e505";
 
 /// Names the release's binary for the test. If the caller sets it, the release is not built.
 const VARIABLE: &str = "RHIZOME_RELEASE_PROGRAM";
@@ -29,7 +29,7 @@ pub fn run(root: &Path, options: Options) -> Outcome {
         steps.push(compile.set("CARGO_INCREMENTAL", "0").set("CARGO_PROFILE_DEV_DEBUG", "0"));
         format!("{folder}/target/debug/rhizome").into()
     });
-    let test = workspace("test").with(&["--test", "it", "--", "the_release_syncs"]);
+    let test = workspace("test").with(&["--test", "it", "--", "the_release_is_refused"]);
     steps.extend([build::binary("rhizome"), test.set(VARIABLE, root.join(program))]);
     all(&steps, root, options.long)
 }
