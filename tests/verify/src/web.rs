@@ -22,6 +22,7 @@ pub const PURE: &[&str] = &[
     "rhizome-lines",
     "rhizome-files",
     "rhizome-picture",
+    "rhizome-text",
     "rhizome-folder",
     "rhizome-extract",
     "rhizome-worker",
