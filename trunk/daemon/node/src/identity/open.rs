@@ -157,8 +157,7 @@ fn open_over(
     let (folder, arrival) = open_folder(&home, &meta, hosted)?;
     let (identity, keys) = (genesis.identity_id(), keys_of(&home, &genesis, hosted)?);
     let (index, renewal) = open_index(rows, &folder, failures, &integrity)?;
-    go_on_doubting(handover.and_then(|one| one.missing_tail.clone()), &*index)?;
-    let mut engine = open_engine(keys, genesis, &*index)?;
+    let mut engine = open_engine(keys, genesis, handover, &*index)?;
     let ((since, has_mark), fence) = (read_mark(&*index)?, Fence::default());
     let Segmented { journal, report, blocks, had_damage } =
         open_segments(&folder, disk, since, &fence, hosted)?;
@@ -230,12 +229,15 @@ fn check_journal(
     }
 }
 
-/// Opens the engine over an index that an earlier release may have written.
+/// Opens the engine over an index that an earlier release may have written, with the doubts of
+/// the engine that it replaces.
 fn open_engine(
     keys: ReplicaKeys,
     genesis: Genesis,
+    handover: Option<&Handover>,
     index: &dyn Index,
 ) -> Result<Engine, OpenIdentityError> {
+    go_on_doubting(handover.and_then(|one| one.missing_tail.clone()), index)?;
     let engine = Engine::open(keys, genesis, index)?;
     engine.refresh_counters(index)?;
     Ok(engine)
