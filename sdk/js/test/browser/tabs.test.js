@@ -205,7 +205,7 @@ test('tabs of different versions refuse each other, and say which one needs an u
   await old.evaluate(playProtocol1);
   const attempt = (tab) => tab.evaluate(async () => {
     const written = open().then(() => db.doc('counts/all').set({ n: sdk.increment(1) }, { merge: true }));
-    return written.then(async () => (await db.doc('counts/all').get()).get('n'), ({ id, message }) => `${id} ${message}`);
+    return written.then(async () => (await db.doc('counts/all').get()).data.n, ({ id, message }) => `${id} ${message}`);
   });
   assert.equal(await attempt(old), 1);
   assert.match(await attempt(current), /^RZ-0210 .*another tab, which runs an older version and needs an update/);
