@@ -24,7 +24,7 @@ use crate::equivocation::restored_backup::RestoredBackup;
 use crate::{Access, Evidence, Fork, Result, rows};
 use rhizome_block::Gather;
 use rhizome_identity::DeviceId;
-use rhizome_log::{EventId, Head, LogId};
+use rhizome_log::{ChainPosition, EventId, Head, LogId};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a replica knows of forked logs and orders.
@@ -51,21 +51,25 @@ pub(crate) struct Forks {
     heard: BTreeSet<(LogId, DeviceId)>,
     /// Hashes of the positions and events for which an alarm was raised.
     disputed: BTreeSet<[u8; 32]>,
-    /// The newest generation in which two orders were proven to diverge, since the replica opened.
+    /// The newest generation in which two orders were proven to diverge. Reopening forgets it
+    /// if the local order has advanced since.
     forked_generation: Option<u64>,
     /// What a peer holds of the order that this device signed before it was restored from a backup.
     restored_backup: Option<RestoredBackup>,
 }
 
 impl Forks {
-    /// Loads the stored evidence and dropped branches.
-    pub(crate) fn open(access: &Access) -> Result<Self> {
+    /// Loads the stored evidence and dropped branches, for an order that ends at `end`.
+    pub(crate) fn open(access: &Access, end: ChainPosition) -> Result<Self> {
+        let proven: Option<(u64, ChainPosition)> =
+            rows::get(access.index, &rows::two_orders_key())?;
         let dropped = rows::get(access.index, &rows::dropped_key())?;
         let known: Vec<(Vec<u8>, Evidence)> = rows::scan(access.index, &rows::FORKED)?;
         let overtaken: Option<Vec<(LogId, u64)>> = rows::get(access.index, &rows::overtaken_key())?;
         let mut forks = Self {
             dropped: dropped.unwrap_or_default(),
             known: known.into_iter().filter_map(|(_, one)| one.fork()).gather(),
+            forked_generation: proven.filter(|(_, at)| *at == end).map(|(forked, _)| forked),
             ..Self::default()
         };
         forks.overtaken.extend(overtaken.into_iter().flatten());

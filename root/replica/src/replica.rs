@@ -65,11 +65,11 @@ impl Replica {
         let row: Option<OrderRow> = rows::get(access.index, &rows::order_key())?;
         let members = Membership::open(&mut keys, genesis, access, row.as_ref())?;
         let row = row.unwrap_or_else(|| OrderRow::at(start, members.control().committed_head()));
+        let order = Order::open(&members, access, &row)?;
         Ok(Self {
-            order: Order::open(&members, access, &row)?,
             logs: Logs::open(&keys, &members, access)?,
             peers: Peers::new(keys.device()),
-            forks: Forks::open(access)?,
+            forks: Forks::open(access, order.end())?,
             damage: Damage::open(access)?,
             seals: Seals::open(access)?,
             checkpoints: Checkpoints::default(),
@@ -78,6 +78,7 @@ impl Replica {
             batch: Batch::default(),
             keys,
             members,
+            order,
         })
     }
 

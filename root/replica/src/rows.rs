@@ -82,6 +82,8 @@ pub mod order_rows {
     pub const OVERTAKEN: u8 = 8;
     /// Raft groups that this device may have joined on an order that it has left.
     pub const PAST_GROUPS: u8 = 9;
+    /// Where the local order ended when another one was proven.
+    pub const TWO_ORDERS: u8 = 10;
     /// The discard records of the journal, with their positions.
     pub const DISCARD: u8 = 21;
     /// This device's confirmed transactions, while they are sequenced again.
@@ -296,6 +298,10 @@ pub(crate) fn dropped_key() -> Vec<u8> {
 
 pub(crate) fn overtaken_key() -> Vec<u8> {
     vec![space::ORDER, order_rows::OVERTAKEN]
+}
+
+pub(crate) fn two_orders_key() -> Vec<u8> {
+    vec![space::ORDER, order_rows::TWO_ORDERS]
 }
 
 pub(crate) fn unread_key() -> Vec<u8> {

@@ -257,6 +257,7 @@ impl Keep {
 #[must_use]
 pub fn outlasts_prune(key: &[u8]) -> bool {
     key == rows::overtaken_key()
+        || key == rows::two_orders_key()
         || matches!(key, [space::MISSING_TAIL | space::KEPT | space::LISTED, ..])
         || key.starts_with(&LOST_BRANCHES)
         || key.starts_with(&CONFIRMED)

@@ -8,7 +8,7 @@
 
 use crate::checkpoints::prune::certificate_at;
 use crate::logs::read::pack_order;
-use crate::{Access, Effect, Forks, Io, Membership, Message, Order, Peers, Result};
+use crate::{Access, Effect, Forks, Io, Membership, Message, Order, Peers, Result, rows};
 use rhizome_block::Gather;
 use rhizome_cluster::{Ack, AckKind, Certificate, Chain, Entry};
 use rhizome_identity::DeviceId;
@@ -103,12 +103,16 @@ impl Forks {
         &mut self,
         members: &Membership,
         order: &Order,
+        access: &mut Access,
         from: DeviceId,
         proof: &Proof,
         generation: u64,
     ) {
         self.note_restored_backup(members, order, from, proof);
-        self.forked_generation = self.forked_generation.max(Some(generation));
+        let forked = generation.max(self.forked_generation.unwrap_or(0));
+        self.forked_generation = Some(forked);
+        // After a restart, a device could otherwise prune before a peer shows the proof again.
+        rows::put(access, rows::two_orders_key(), &(forked, order.end()));
     }
 }
 

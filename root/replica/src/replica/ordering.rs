@@ -59,7 +59,7 @@ impl Replica {
             return Ok(false);
         };
         let Some((ours, theirs)) = proof.differ_at() else { return Ok(false) };
-        forks.note_equivocation(members, order, from, &proof, ours.g.min(theirs.g));
+        forks.note_equivocation(members, order, io.access, from, &proof, ours.g.min(theirs.g));
         if forks.note_dispute(theirs.c) {
             let (after, shown_by) = (proof.ours.after.i, from);
             let proof = Box::new(proof);

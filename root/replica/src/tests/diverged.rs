@@ -208,6 +208,19 @@ fn a_sole_voter_does_not_prune_while_a_peer_has_a_longer_order() {
 }
 
 #[test]
+fn a_device_that_knows_of_two_orders_does_not_prune_after_a_restart() {
+    let mut world = restored();
+    world.write(LAPTOP, "notes", b"forked");
+    let (base, ..) = checkpoint_on(&mut world, LAPTOP);
+    sync(&mut world);
+    world.reopen(LAPTOP, true);
+    let node = &world.nodes[LAPTOP];
+    let access = Access { index: &mut Overlay::new(&node.index), blocks: &node.shelf };
+    let verdict = node.replica.may_prune(&access, &base, true).unwrap();
+    assert_eq!(verdict, Err(PruneObstacle::TwoOrders));
+}
+
+#[test]
 fn a_device_that_pruned_on_an_abandoned_order_reports_it() {
     let mut world = restored();
     world.write(LAPTOP, "notes", b"forked");
