@@ -217,8 +217,19 @@ impl Replica {
                 || !self.peers_with(OtherProtocol::Newer).is_empty(),
             outdated_peers: (self.peers_with(OtherProtocol::Older).iter())
                 .filter(|id| replica.control().state().device(id).is_some_and(|it| !it.dormant))
-                .map(|id| rhizome_engine::device_name(replica, id))
+                .map(|id| self.peer_name(id))
                 .collect(),
+        }
+    }
+
+    /// What to call a device in a sentence. In a space, only members have names.
+    fn peer_name(&self, id: &DeviceId) -> String {
+        let replica = self.engine.replica();
+        let (state, name) = (replica.control().state(), rhizome_engine::device_name(replica, id));
+        match state.member_of(id) {
+            Some(_) => format!("{name}’s device"),
+            None if state.is_space() => "its server".to_owned(),
+            None => name,
         }
     }
 

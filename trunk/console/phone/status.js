@@ -157,10 +157,14 @@ export function unsentText(status) {
 }
 
 /** @param {Held} space */
-function spaceAlarm({ name, state: membership, sync }) {
+const outdatedPeer = ({ name, sync }) => sync?.outdatedPeers && `In space ${name}, ${sync.outdatedPeers[0]} needs an update to sync again.`;
+
+/** @param {Held} space */
+function spaceAlarm(space) {
+  const { name, state: membership, sync } = space;
   if (membership === 'unavailable' || sync?.damaged) return `This browser’s copy of space ${name} is damaged.`;
   if (sync?.outdated) return `Update this app to continue syncing space ${name}.`;
-  if (sync?.outdatedPeers) return `The server of space ${name} needs an update to sync again.`;
+  if (sync?.outdatedPeers && !sync.connected) return outdatedPeer(space);
   if (sync?.alarms || sync?.overruled) return `Space ${name} has contradictory data. Check Rhizome on your computer.`;
   return undefined;
 }
@@ -174,5 +178,5 @@ export function spaceWarning(space) {
   if (space.state === 'removed') return `You were removed from space ${name}. You can still read your copy.`;
   if (!sync) return spaceAlarm(space) ?? `Space ${name} is not available on this device.`;
   if (sync.hostFull && !spaceAlarm(space)) return `Space ${name} is full. Its owner must delete files and free up space.`;
-  return spaceAlarm(space) ?? (unsent && !sync.connected && `Space ${name} has ${unsent} saved only here.`);
+  return spaceAlarm(space) ?? outdatedPeer(space) ?? (unsent && !sync.connected && `Space ${name} has ${unsent} saved only here.`);
 }

@@ -4,6 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copyState } from '../app/model/devices.js';
 import { present } from '../app/model/safety.js';
+import { spaceWarning } from '../phone/status.js';
 
 const shown = (level, cause) => present({ safety: { level, cause, sentence: 'Why.' } });
 
@@ -47,4 +48,9 @@ test('a phone that syncs through the cloud peer shows when it last did', () => {
   assert.deepEqual(phone({ connected: true, at_ms: 1 }), ['Last synced just now', 'good']);
   assert.deepEqual(phone({ connected: false, at_ms: Date.now() - 9e6 }), ['Last synced 2 hours ago', 'plain']);
   assert.deepEqual(phone(undefined), ['Not synced yet', 'plain']);
+});
+
+test('the phone names the peer of a space that needs an update', () => {
+  const sync = { connected: true, outdatedPeers: ['Ben’s device'] };
+  assert.equal(spaceWarning({ name: 'Trip', sync }), 'In space Trip, Ben’s device needs an update to sync again.');
 });

@@ -101,7 +101,8 @@ fn unfinished(Backlog { name, peers, incoming, outgoing }: &Backlog) -> Option<S
 fn timed_out(replicas: &[Backlog]) -> ApiError {
     if replicas.iter().all(|it| it.peers.is_empty()) {
         let message = "no peer was reached; your changes stay on this device";
-        return ApiError::new(Problem::PEER_UNREACHABLE, message).hint("rhizome netcheck");
+        return ApiError::new(Problem::PEER_UNREACHABLE, message)
+            .hint("rhizome status, then rhizome netcheck");
     }
     let causes = replicas.iter().filter_map(unfinished).collect();
     let error = ApiError::new(Problem::NOT_CONFIRMED, "the sync did not finish in time");

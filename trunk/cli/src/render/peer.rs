@@ -39,7 +39,7 @@ pub(crate) fn list(answer: &ListAnswer, look: &Look) -> String {
             (None, _) => "unknown".to_owned(),
         };
         let heard = match &peer.last_error {
-            Some(error) if !peer.device.connected => {
+            Some(error) if !peer.device.connected && !peer.device.needs_update => {
                 format!("{}: {error}", device::heard(&peer.device, look))
             }
             _ => device::heard(&peer.device, look),

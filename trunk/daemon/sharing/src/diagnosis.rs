@@ -12,6 +12,7 @@ use rhizome_node::holdings::SPACE;
 use rhizome_node::identity::diagnosis::{self, Remedy};
 use rhizome_node::identity::facts::Facts;
 use rhizome_node::{Caller, Identity};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// How long an offline device without pending changes does not report an unreachable host.
@@ -75,6 +76,7 @@ impl Membership {
         let is_full = health.hosts().any(|host| facts.is_full(host));
         let all = [
             advisor.replica().or_else(|| advisor.order()).or_else(|| advisor.hosting()),
+            advisor.outdated_members(),
             crate::stranded::blocked_changes(facts, &advisor.space),
             is_full
                 .then(|| Finding::problem(SPACE, QUOTA_USED_UP.to_owned(), RAISE_QUOTA.to_owned())),
@@ -135,6 +137,20 @@ impl<'a> Advisor<'a> {
                     cannot sync; export it, leave with --force, join again and import";
         let export = format!("rhizome export FOLDER --space {}", self.space);
         self.health.facts().overruled.then(|| Finding::problem(SPACE, what.to_owned(), export))
+    }
+
+    /// Devices of members cannot sync. [`Self::order`] reports the voter.
+    fn outdated_members(&self) -> Option<Finding> {
+        let (facts, voter) = (self.health.facts(), self.health.voter().map(|it| it.id));
+        let devices = facts.others().filter(|it| it.trusted && !it.dormant && Some(it.id) != voter);
+        let older = devices.filter(|it| facts.other_protocol(&it.id) == Some(OtherProtocol::Older));
+        let names = Vec::from_iter(BTreeSet::from_iter(older.map(|it| it.name.as_str())));
+        let what = match names[..] {
+            [] => return None,
+            [name] => format!("{name}'s device needs an update"),
+            _ => format!("devices of {} need an update", names.join(", ")),
+        };
+        Some(Finding::warning(SPACE, what, "have Rhizome updated there; changes sync afterwards"))
     }
 
     /// Changes are not confirmed.

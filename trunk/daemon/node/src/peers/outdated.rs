@@ -33,7 +33,7 @@ pub async fn note_refused(node: &Node, name: &str, device: DeviceId) {
         return;
     };
     let Ok(identity) = node.open(&home) else { return };
-    if !identity.is_space() && is_live(&identity, device).await && set(&identity, device, true) {
+    if is_live(&identity, device).await && set(&identity, device, true) {
         tracing::info!(peer = %device.short(), "refused a device that needs an update");
         tell_all(node, &identity);
     }
