@@ -10,7 +10,8 @@ use crate::import::Draft;
 use crate::importer::Importer;
 use crate::item::{ItemError, LossKind};
 use crate::names::{cut, field_name};
-use crate::records::{Input, Record, Records};
+use crate::records::{FILE_BYTES_MAX, Input, Record, Records};
+use crate::text::{declared, decode_owned};
 use crate::time::from_epoch;
 
 /// Every bookmark stores its folder path, so depth multiplies the size of an import.
@@ -39,7 +40,9 @@ struct Bookmark {
 }
 
 pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
-    let (decoded, path) = (file.text()?, file.path.clone());
+    let (bytes, path) = (file.source.read(&file.path, FILE_BYTES_MAX)?, file.path.clone());
+    let encoding = file.encoding.or(declared(&bytes, "<meta", "charset="));
+    let decoded = decode_owned(bytes, encoding)?;
     let mut losses: Vec<_> = decoded.loss.into_iter().collect();
     let bookmarks = parse(&decoded.text, &mut losses)?;
     let bytes = decoded.text.len() / bookmarks.len().max(1);

@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 
 use data_encoding::HEXLOWER;
 
+use encoding_rs::Encoding;
+
 use crate::field::{Field, Fields, short_hash};
 use crate::html::{self, Token, escape};
 use crate::import::{Draft, Origin};
@@ -17,24 +19,35 @@ use crate::markdown::{NOTE_BYTES_MAX, link_target, with_front_matter};
 use crate::names::{disk_name, field_name};
 use crate::path::stem;
 use crate::records::{Input, RECORD_BYTES_MAX, Record, Records, until_error};
-use crate::text::{base64, decode_owned, within_stream};
+use crate::text::{base64, declared, decode_owned, within_stream};
 use crate::time;
 pub(crate) use links::Titles;
 use xml::Element;
 
 pub(crate) fn records<'s>(file: &Input<'s>) -> Result<Records<'s>, ItemError> {
     let (mut reader, path) = (file.stream()?, file.path.clone());
+    let encoding = encoding(file, reader.fill_buf()?);
     Ok(until_error(move || {
         let path = path.clone();
         Ok(xml::next_note(&mut reader)?.map(|raw| match raw.len() > RECORD_BYTES_MAX {
             true => Record::too_large(RECORD_BYTES_MAX),
-            false => Record::new(raw.len(), move |origin| document(origin, &path, raw)),
+            false => Record::new(raw.len(), move |origin| document(origin, &path, raw, encoding)),
         }))
     }))
 }
 
-fn document(origin: &mut Origin<'_>, path: &str, raw: Vec<u8>) -> Result<Draft, ItemError> {
-    let decoded = decode_owned(raw, within_stream(origin.encoding))?;
+/// The encoding that the user states, or else the XML declaration in `head`.
+fn encoding(file: &Input<'_>, head: &[u8]) -> Option<&'static Encoding> {
+    within_stream(file.encoding).or(declared(head, "<?xml", "encoding="))
+}
+
+fn document(
+    origin: &mut Origin<'_>,
+    path: &str,
+    raw: Vec<u8>,
+    encoding: Option<&'static Encoding>,
+) -> Result<Draft, ItemError> {
+    let decoded = decode_owned(raw, encoding)?;
     let note = xml::parse(&decoded.text)?;
     drop(decoded.text);
     if note.get("content").is_some_and(|content| content.len() as u64 > NOTE_BYTES_MAX) {

@@ -129,6 +129,9 @@ pub enum SkipReason {
     /// The item was not changed since, and lacks attachments that it has here.
     #[error("already imported with attachments that this source lacks")]
     Poorer,
+    /// The item may differ from its document only by a wrong guess of the encoding.
+    #[error("imported before, and the encoding is uncertain; pass --encoding to update it")]
+    UncertainEncoding,
     /// The source has the same item again, or a newer version of it.
     #[error("the source has another copy of this item that is at least as new")]
     Duplicate,
@@ -327,6 +330,14 @@ pub enum LossKind {
         /// The encoding that was assumed.
         encoding: &'static str,
     },
+    /// As `Encoding`, but the guess is too uncertain to replace a stored document.
+    #[error("not UTF-8: read as {encoding}, but {reason} (see --encoding)")]
+    UncertainEncoding {
+        /// The encoding that was assumed.
+        encoding: &'static str,
+        /// Why it may be wrong.
+        reason: &'static str,
+    },
     /// Some bytes stand for nothing in the file's encoding.
     #[error("some bytes are not {encoding} and were replaced")]
     Replaced {
@@ -418,10 +429,17 @@ pub enum LossKind {
 }
 
 impl LossKind {
+    /// Whether the text is too likely misread to replace what was imported before.
+    pub(crate) const fn is_uncertain(&self) -> bool {
+        matches!(self, Self::UncertainEncoding { .. } | Self::Replaced { .. })
+    }
+
     /// The encoding that was guessed, or that did not fit.
     pub(crate) const fn encoding(&self) -> Option<&'static str> {
         match self {
-            Self::Encoding { encoding } | Self::Replaced { encoding } => Some(encoding),
+            Self::Encoding { encoding }
+            | Self::UncertainEncoding { encoding, .. }
+            | Self::Replaced { encoding } => Some(encoding),
             _ => None,
         }
     }

@@ -126,7 +126,7 @@ fn message(
     let key = MailKey::of(|name| draft.fields.get(name)?.as_text());
     let is_doubtful = draft.losses.iter().any(|loss| loss.encoding().is_some());
     let is_legacy = is_doubtful || origin.encoding.is_some() || std::str::from_utf8(raw).is_err();
-    let key = if is_legacy { key } else { key.map(MailKey::strict) };
+    let key = key.map(|key| key.narrowed(is_legacy, draft.losses.contains(&parts::malformed())));
     draft.revision = Some(Box::new(Revision { mail: key, ..Revision::default() }));
     draft.is_deleted = is_deleted;
     if is_deleted {

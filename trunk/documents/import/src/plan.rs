@@ -269,6 +269,10 @@ fn judge(
     }
     let (own, stored) = (item.revision.as_deref(), existing.events.get(name));
     let Some(known) = earlier.items.get(name) else {
+        // A row is identified by its text, so it may be a stored one that was read differently.
+        if item.has_uncertain_encoding && item.format.is_tabular() && !earlier.items.is_empty() {
+            return Action::Skip(SkipReason::UncertainEncoding);
+        }
         return own.and_then(|own| series.objection(own)).map_or(Action::New, Action::Skip);
     };
     let is_old = |since_ms: i64| item.changed_ms.is_none_or(|changed_ms| changed_ms < since_ms);
@@ -291,6 +295,8 @@ fn judge(
         }
     } else if edited() {
         Action::Skip(SkipReason::Edited)
+    } else if item.has_uncertain_encoding {
+        Action::Skip(SkipReason::UncertainEncoding)
     } else if let Some(reason) = event.and_then(|(own, stored)| own.objection(stored)) {
         Action::Skip(reason)
     } else if was_misread || event.is_some_and(|(own, stored)| own.is_newer(stored)) {

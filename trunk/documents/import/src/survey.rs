@@ -5,13 +5,14 @@ use std::ops::ControlFlow;
 
 use encoding_rs::Encoding;
 
+use crate::content_lines::Lines;
 use crate::csv_table::{self, split_sheet};
 use crate::detect::{ARCHIVES, candidates, detect_in, format_of};
 use crate::earlier::{Columns, Common, Earlier, Place, continues};
-use crate::field::{ContentHash, content_hash};
+use crate::field::{ContentHash, Fields, content_hash};
 use crate::import::{Draft, Former, Import};
 use crate::importer::Importer;
-use crate::item::{Action, ItemError, Loss, SkipReason};
+use crate::item::{Action, ItemError, Loss, LossKind, SkipReason};
 use crate::layout::Column;
 use crate::misread;
 use crate::path::{extension, file_name, hidden_part};
@@ -63,6 +64,7 @@ pub(crate) struct Item {
     pub(crate) twin: Option<String>,
     pub(crate) has_weak_id: bool,
     pub(crate) is_deleted: bool,
+    pub(crate) has_uncertain_encoding: bool,
     /// What earlier imports may have made of it.
     pub(crate) formers: Vec<Former>,
     pub(crate) replaces: Vec<String>,
@@ -139,11 +141,12 @@ impl Import<'_> {
             headers: BTreeMap::new(),
         };
         let at = Progress { bytes, ..Progress::default() };
-        let mut surveyor = Surveyor { progress, at, survey, format: self.importer };
+        let mut surveyor =
+            Surveyor { progress, at, survey, format: self.importer, is_uncertain: false };
         for (path, format) in &candidates {
             let bytes = self.library.entries[path].bytes;
             let bytes_done = surveyor.at.bytes_done + bytes;
-            surveyor.format = *format;
+            (surveyor.format, surveyor.is_uncertain) = (*format, false);
             let start = (surveyor.survey.found.len(), surveyor.survey.losses.len());
             match format {
                 Importer::Csv => surveyor.tables(self, path, bytes)?,
@@ -173,6 +176,8 @@ struct Surveyor<'a> {
     survey: Survey,
     /// The format of the current file.
     format: Importer,
+    /// Whether its encoding is uncertain.
+    is_uncertain: bool,
 }
 
 impl Surveyor<'_> {
@@ -225,6 +230,7 @@ impl Surveyor<'_> {
         let rows = match import.table(path) {
             Ok(table) => {
                 for what in table.losses() {
+                    self.is_uncertain |= what.is_uncertain();
                     let loss = Loss { path: path.to_owned(), what: what.clone() };
                     self.survey.losses.push((None, loss));
                 }
@@ -269,7 +275,10 @@ impl Surveyor<'_> {
         // ENEX files are streamed.
         let bytes = (self.format != Evernote).then(|| import.source.read(path, FILE_BYTES_MAX));
         let bytes = bytes.and_then(Result::ok).unwrap_or_default();
-        let encodings = misread::encodings(&bytes, &used, import.encoding.is_some());
+        let sample = matches!(self.format, Calendar | Contacts).then(|| Lines::sample(&bytes));
+        let sample = sample.unwrap_or(bytes.as_slice().into());
+        let encodings = misread::encodings(&sample, &used, import.encoding.is_some());
+        drop(sample);
         drop(bytes);
         for encoding in encodings {
             let stated = import.replace_encoding(Some(encoding));
@@ -330,6 +339,13 @@ impl Surveyor<'_> {
         self.at.items += 1;
         let what = match draft {
             Ok(draft) => {
+                // The first item has the warning of a file that is decoded as a whole.
+                let is_whole = self.format.is_tabular()
+                    || matches!(self.format, Importer::Bookmarks | Importer::Roam);
+                self.is_uncertain = self.is_uncertain && is_whole
+                    || draft.losses.iter().any(LossKind::is_uncertain);
+                let has_uncertain_encoding =
+                    self.is_uncertain && import.encoding.is_none() && !is_ascii(&draft.fields);
                 let at = Some(self.survey.found.len());
                 let loss = |what| (at, Loss { path: path.to_owned(), what });
                 self.survey.losses.extend(draft.losses.into_iter().map(loss));
@@ -342,6 +358,7 @@ impl Surveyor<'_> {
                     twin: draft.twin,
                     has_weak_id: draft.has_weak_id,
                     is_deleted: draft.is_deleted,
+                    has_uncertain_encoding,
                     formers: draft.former.into_iter().map(|former| *former).collect(),
                     replaces: draft.replaces,
                     revision: draft.revision,
@@ -427,6 +444,10 @@ impl Surveyor<'_> {
             ControlFlow::Break(()) => Err(PlanError::Stopped),
         }
     }
+}
+
+fn is_ascii(fields: &Fields) -> bool {
+    fields.iter().all(|(name, field)| name.is_ascii() && field.to_json().to_string().is_ascii())
 }
 
 /// Why a file is left out; none for what needs no word: Keep writes each note as HTML, too.

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
+use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use rhizome_text::Extent;
 
 use crate::item::{ItemError, LossKind};
@@ -30,7 +30,7 @@ pub(crate) fn decode<'a>(
     }
     let encoding = decoded.encoding.name();
     let loss = match stated.is_none() && decoded.encoding.output_encoding() != UTF_8 {
-        true => Some(LossKind::Encoding { encoding }),
+        true => Some(guess_warning(bytes, decoded.encoding)),
         false => decoded.has_replacements.then_some(LossKind::Replaced { encoding }),
     };
     Ok(Decoded { text: decoded.text, loss })
@@ -49,9 +49,41 @@ pub(crate) fn decode_owned(
     Ok(Decoded { text, loss })
 }
 
+/// The legacy encoding that `attribute` of the first such `tag` names, near the start of a file.
+pub(crate) fn declared(bytes: &[u8], tag: &str, attribute: &str) -> Option<&'static Encoding> {
+    let head = String::from_utf8_lossy(bytes.get(..1024).unwrap_or(bytes)).to_ascii_lowercase();
+    let value = head.split_once(tag)?.1.split_once('>')?.0.split_once(attribute)?.1;
+    let label = value.split(['"', '\'', ' ', ';', '/']).find(|it| !it.is_empty())?;
+    Encoding::for_label(label.as_bytes()).filter(|it| it.output_encoding() != UTF_8)
+}
+
 /// The encoding of `sample`, for pieces of it that are too short for a guess of their own.
 pub(crate) fn guess(sample: &[u8]) -> &'static Encoding {
     rhizome_text::decode(sample, None, Extent::Whole).encoding
+}
+
+/// The warning that `guessed` is a guess from `sample`.
+pub(crate) fn guess_warning(sample: &[u8], guessed: &'static Encoding) -> LossKind {
+    let encoding = guessed.name();
+    let chunks = || sample.utf8_chunks();
+    let invalid = || chunks().flat_map(|chunk| chunk.invalid());
+    let valid: usize = chunks().map(|it| it.valid().matches(|c: char| !c.is_ascii()).count()).sum();
+    // Legacy text has valid sequences by chance: few if its characters have one byte each.
+    let is_mixed = valid >= invalid().count() || guessed == WINDOWS_1252 && has_utf_8_line(sample);
+    let reason = if is_mixed {
+        "part of it is UTF-8"
+    } else if guessed != WINDOWS_1252 && valid == 0 && invalid().min() == invalid().max() {
+        "it has only one kind of special character"
+    } else {
+        return LossKind::Encoding { encoding };
+    };
+    LossKind::UncertainEncoding { encoding, reason }
+}
+
+/// Whether a line is UTF-8 and not ASCII.
+pub(crate) fn has_utf_8_line(bytes: &[u8]) -> bool {
+    let mut lines = bytes.split(|byte| matches!(byte, b'\r' | b'\n'));
+    lines.any(|line| !line.is_ascii() && std::str::from_utf8(line).is_ok())
 }
 
 /// The offset of the first four adjacent bytes outside ASCII.

@@ -252,6 +252,7 @@ mod tests {
                 changed_ms: None,
                 has_weak_id: false,
                 is_deleted: false,
+                has_uncertain_encoding: false,
                 formers: Vec::new(),
                 replaces: Vec::new(),
                 revision: None,

@@ -1,6 +1,7 @@
 //! Reads content lines from real files. `ical_vcard` parses strict RFC syntax, so line ends,
 //! charsets and the conventions of vCard 2.1 are normalized first.
 
+use std::borrow::Cow;
 use std::io::Read;
 
 use encoding_rs::Encoding;
@@ -10,7 +11,7 @@ use super::{Line, old_card};
 use crate::item::{ItemError, LossKind};
 use crate::names::cut;
 use crate::records::{FILE_BYTES_MAX, Input};
-use crate::text::{decode, guess, is_utf_16, unix_lines, within_stream};
+use crate::text::{decode, guess, guess_warning, is_utf_16, unix_lines, within_stream};
 
 /// Line limit of one card or event.
 const LINES_MAX: usize = 100_000;
@@ -25,7 +26,8 @@ pub(crate) struct Lines {
     /// Offset of the next line.
     pub(crate) at: usize,
     stated: Option<&'static Encoding>,
-    guessed: Option<&'static Encoding>,
+    /// The file's encoding and its warning, once a line has needed a guess.
+    guessed: Option<(&'static Encoding, LossKind)>,
     /// Warnings since the caller last took them.
     pub(crate) losses: Vec<LossKind>,
     /// Counts joined components and `X-CUSTOM` labels, which earlier releases misread.
@@ -51,17 +53,18 @@ impl Lines {
             return Err(ItemError::Binary);
         }
         // Lines can declare their own charset, so the file is not decoded as a whole.
-        let guessed = std::str::from_utf8(&bytes).is_err().then(|| guess(&bytes));
-        Ok(Self {
-            bytes,
-            at: 0,
-            stated: within_stream(file.encoding),
-            guessed,
-            losses: Vec::new(),
-            repairs: 0,
-            is_legacy: false,
-            is_2_1: false,
-        })
+        Ok(Self { bytes, stated: within_stream(file.encoding), ..Self::default() })
+    }
+
+    /// What a file's encoding is guessed from: the file, or if that is UTF-8, its quoted-printable
+    /// values that are not. One value is too short for a guess.
+    pub(crate) fn sample(bytes: &[u8]) -> Cow<'_, [u8]> {
+        let Ok(text) = std::str::from_utf8(bytes) else { return Cow::Borrowed(bytes) };
+        let mut lines = Self::of(text);
+        let quoted = std::iter::from_fn(|| lines.unfold()).filter(|raw| is_quoted_printable(raw));
+        let values = quoted.filter_map(|raw| unquote(&raw[Line::colon(&raw)? + 1..]));
+        let legacy: Vec<_> = values.filter(|it| std::str::from_utf8(it).is_err()).collect();
+        Cow::Owned(legacy.join(&b'\n'))
     }
 
     /// The lines between the `BEGIN` that was just read and its `END`.
@@ -191,15 +194,21 @@ impl Lines {
             return Some(text.to_owned());
         }
         let known = charset.filter(|it| *it != encoding_rs::UTF_8).or(self.stated).or(charset);
-        let decoded = decode(bytes, known.or(self.guessed)).ok()?;
-        let guess = self
-            .guessed
-            .filter(|_| known.is_none())
-            .map(|it| LossKind::Encoding { encoding: it.name() });
-        if let Some(loss) = decoded.loss.or(guess) {
+        let guessed = known.is_none().then(|| self.guess());
+        let decoded = decode(bytes, known.or(guessed.as_ref().map(|it| it.0))).ok()?;
+        if let Some(loss) = decoded.loss.or(guessed.map(|it| it.1)) {
             self.warn(loss);
         }
         Some(decoded.text.into_owned())
+    }
+
+    fn guess(&mut self) -> (&'static Encoding, LossKind) {
+        let guessed = self.guessed.get_or_insert_with(|| {
+            let sample = Self::sample(&self.bytes);
+            let guessed = guess(&sample);
+            (guessed, guess_warning(&sample, guessed))
+        });
+        guessed.clone()
     }
 
     /// Tracks the version, and escapes the backslashes of vCard 2.1.

@@ -10,7 +10,7 @@ use crate::importer::Importer;
 use crate::item::{ItemError, LossKind};
 use crate::names::cut;
 use crate::records::Input;
-use crate::text::{decode, within_stream};
+use crate::text::decode;
 
 /// By file name in lower case and then by notebook, the file names of the notes.
 pub(crate) type Titles = BTreeMap<String, BTreeMap<String, Vec<String>>>;
@@ -61,12 +61,13 @@ fn read_titles(origin: &Origin<'_>, losses: &mut Vec<LossKind>) -> Titles {
 
 fn add_titles(file: &Input<'_>, titles: &mut Titles) -> Result<(), ItemError> {
     const END: &[u8] = b"</title>";
+    let mut reader = file.stream()?;
+    let encoding = super::encoding(file, reader.fill_buf()?);
     let title = |raw: &[u8]| {
-        let text = decode(raw, within_stream(file.encoding)).ok()?.text;
+        let text = decode(raw, encoding).ok()?.text;
         let note = xml::parse(&(text + "</note>")).ok()?;
         note.get("title").map(note_file)
     };
-    let mut reader = file.stream()?;
     while let Some(raw) = xml::next_note(&mut reader)? {
         // The title usually comes first, which saves parsing the attachments.
         let head = raw.windows(END.len()).position(|it| it == END).map(|at| &raw[..at + END.len()]);

@@ -7,7 +7,7 @@ use crate::field::short_hash;
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct MailKey(pub(crate) [Option<String>; RULES]);
 
-pub(crate) const RULES: usize = 5;
+pub(crate) const RULES: usize = 6;
 
 impl MailKey {
     /// The key of the document whose text fields `field` returns.
@@ -23,16 +23,29 @@ impl MailKey {
         let any = |_: &str| true;
         // Parsers split malformed parts differently, but a date and a boundary are nearly unique.
         let is_dated = named().any(|line| line.starts_with("date:"));
-        let is_unique = is_dated && headers.to_ascii_lowercase().contains("boundary=");
-        let by_headers = is_unique.then(|| hash([headers].into_iter(), any));
+        let lower = headers.to_ascii_lowercase();
+        let by_headers =
+            |word| (is_dated && lower.contains(word)).then(|| hash([headers].into_iter(), any));
         let ascii = str::is_ascii;
-        Some(Self([by_content(any), by_id(any), by_headers, by_content(ascii), by_id(ascii)]))
+        Some(Self([
+            by_content(any),
+            by_id(any),
+            by_headers("boundary="),
+            by_content(ascii),
+            by_id(ascii),
+            by_headers("content-transfer-encoding:"),
+        ]))
     }
 
-    /// Drops the rules that ignore words outside ASCII, which only legacy text needs.
-    pub(super) fn strict(self) -> Self {
-        let [content, id, headers, ..] = self.0;
-        Self([content, id, headers, None, None])
+    /// Drops the rules that ignore words outside ASCII unless the message `is_legacy` text, and
+    /// the one that ignores its body unless that `is_malformed`.
+    pub(super) fn narrowed(mut self, is_legacy: bool, is_malformed: bool) -> Self {
+        let [.., content, id, headers] = &mut self.0;
+        if !is_legacy {
+            (*content, *id) = (None, None);
+        }
+        headers.take_if(|_| !is_malformed);
+        self
     }
 }
 

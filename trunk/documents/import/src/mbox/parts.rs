@@ -10,7 +10,7 @@ use crate::html;
 use crate::import::{Draft, Origin};
 use crate::item::LossKind;
 use crate::library::Embedded;
-use crate::text::{decode, guess, unix_lines, within_stream};
+use crate::text::{decode, guess, guess_warning, unix_lines, within_stream};
 
 /// Reads the parts of one message.
 pub(super) struct Parts<'a> {
@@ -20,7 +20,7 @@ pub(super) struct Parts<'a> {
     raw: &'a [u8],
     /// The charset of the message's text, which 8-bit headers use too, or else the stated one.
     declared: Option<&'static Encoding>,
-    guessed: OnceCell<&'static Encoding>,
+    guessed: OnceCell<(&'static Encoding, LossKind)>,
 }
 
 /// The part's charset, unless it is one of the defaults that programs declare for any text.
@@ -149,8 +149,12 @@ impl<'a> Parts<'a> {
             return text.to_owned();
         }
         let encoding = own.or(self.declared).unwrap_or_else(|| {
-            let guessed = *self.guessed.get_or_init(|| guess(&self.legacy_text()));
-            draft.losses.push(LossKind::Encoding { encoding: guessed.name() });
+            let (guessed, warning) = self.guessed.get_or_init(|| {
+                let sample = self.legacy_text();
+                let guessed = guess(&sample);
+                (guessed, guess_warning(&sample, guessed))
+            });
+            draft.losses.push(warning.clone());
             guessed
         });
         let Ok(decoded) = decode(bytes, Some(encoding)) else {
@@ -171,10 +175,12 @@ impl<'a> Parts<'a> {
     }
 }
 
+pub(super) fn malformed() -> LossKind {
+    LossKind::Assumed("a MIME part is malformed, and may be incomplete or undecoded".to_owned())
+}
+
 fn report_malformed(draft: &mut Draft) {
-    let message = "a MIME part is malformed, and may be incomplete or undecoded";
-    let loss = LossKind::Assumed(message.to_owned());
-    if !draft.losses.contains(&loss) {
-        draft.losses.push(loss);
+    if !draft.losses.contains(&malformed()) {
+        draft.losses.push(malformed());
     }
 }

@@ -2,7 +2,7 @@
 
 use encoding_rs::{Encoding, SHIFT_JIS, WINDOWS_1250, WINDOWS_1251, WINDOWS_1252, WINDOWS_1254};
 use rhizome_import::Importer::{self, *};
-use rhizome_import::{Earlier, Existing, Import, Options, Place, ZipSource};
+use rhizome_import::{Action, Earlier, Existing, Import, Options, Place, SkipReason, ZipSource};
 use serde_json::{Value, json};
 
 use crate::support::{Run, case, case_bytes, changed, file, recorded, sample};
@@ -125,6 +125,78 @@ fn a_stated_encoding_corrects_a_wrong_guess() {
         let run = Run::with(&*source, Csv, stated(label), &earlier);
         assert_eq!((run.plan.totals.new, &run.column("name")[0]), (0, &json!(name)));
     }
+}
+
+#[test]
+fn an_uncertain_guess_replaces_no_document() {
+    let (one, mixed) = ("only one kind of special character", "part of it is UTF-8");
+    let mail = b"Message-ID: <1@a>\nSubject: Ir\xe8ne\n\nx";
+    for (path, importer, bytes, label, reason) in [
+        ("t.csv", Csv, &b"item,price\nRent,\xa3950\nTea,\xa33\n"[..], "windows-1252", one),
+        ("n.md", Markdown, b"The rent is \xa3950", "windows-1252", one),
+        ("a.eml", Mbox, mail, "windows-1252", one),
+        ("n.md", Markdown, b"Gr\xc3\xbc\xc3\x9fe\nit\x92s", "utf-8", mixed),
+    ] {
+        let source = file(path, bytes);
+        Run::new(&source, importer).reports(reason);
+        let (mut earlier, mut existing) = (Earlier::default(), Existing::default());
+        Run::with(&source, importer, stated(label), &earlier).note(&mut earlier, &mut existing);
+        let again = Import::open(&source, importer, Options::default()).unwrap();
+        let again = Run::of(again, &earlier, &existing);
+        let actions = Vec::from_iter(again.plan.items.iter().map(|item| item.action.clone()));
+        assert_eq!(actions, vec![Action::Skip(SkipReason::UncertainEncoding); earlier.items.len()]);
+    }
+}
+
+#[test]
+fn a_row_with_replaced_bytes_is_not_added_to_an_earlier_import() {
+    let first = Run::new(&file("t.csv", "name,n\nRené,1\nKim,2\n"), Csv);
+    let damaged = file("t.csv", b"\xef\xbb\xbfname,n\nRen\xe9,1\nKim,2\nLee,3\n");
+    assert_eq!(first.then(&damaged, Csv), [1, 0, 1]);
+}
+
+#[test]
+fn rows_are_not_duplicated_when_the_guess_for_a_growing_file_changes() {
+    let rows = |item: &str, count| (0..count).map(|n| format!("{item},£{n}\n")).collect::<String>();
+    let saved = |rows: &str| {
+        file("t.csv", WINDOWS_1252.encode(&format!("item,price\n{rows}")).0.into_owned())
+    };
+    let first = Run::new(&saved(&rows("Rent", 30)), Csv);
+    first.reports("read as windows-1250");
+    let grown = saved(&(rows("Rent", 30) + &rows("Crème brûlée", 20)));
+    assert_eq!(first.then(&grown, Csv), [20, 30, 0]);
+}
+
+#[test]
+fn markup_is_read_in_the_encoding_that_it_declares() {
+    let links = b"<!DOCTYPE NETSCAPE-Bookmark-file-1>\n<META CONTENT=\"text/html; \
+                  charset=windows-1252\">\n<DL><DT><A HREF=\"https://a.example/\">Ir\xe8ne \xa310</A></DL>";
+    let notes = b"<?xml version=\"1.0\" encoding='ISO-8859-1'?><en-export><note>\
+                  <title>Ir\xe8ne \xa310</title><content>x</content></note></en-export>";
+    for (path, importer, bytes) in [("a.html", Bookmarks, &links[..]), ("a.enex", Evernote, notes)]
+    {
+        assert_eq!(Run::new(&file(path, bytes), importer).column("title"), json!(["Irène £10"]));
+    }
+}
+
+#[test]
+fn malformed_base64_replaces_the_message_that_was_stored_undecoded() {
+    let head = "Date: Tue, 4 Mar 2025 20:00:00 +0000\nContent-Transfer-Encoding: base64\n\n";
+    // A body that decodes to something else stands for what an earlier parser stored.
+    let first = Run::new(&file("a.eml", format!("{head}T25l\n")), Mbox);
+    assert_eq!(first.then(&file("a.eml", format!("{head}VHdv\n___\nlist\n")), Mbox), [0, 1, 0]);
+    assert_eq!(first.then(&file("a.eml", format!("{head}VHdv\n")), Mbox), [1, 0, 0]);
+}
+
+#[test]
+fn quoted_printable_cards_share_one_guess() {
+    let names = ["Jürgen Müller", "Irène", "Renée Dupré", "François Lefèvre"];
+    let card = |name: &str| {
+        let quoted = quoted_printable::encode_to_str(WINDOWS_1252.encode(name).0);
+        format!("BEGIN:VCARD\nVERSION:2.1\nFN;ENCODING=QUOTED-PRINTABLE:{quoted}\nEND:VCARD\n")
+    };
+    let run = Run::new(&file("a.vcf", names.map(card).concat()), Contacts);
+    assert_eq!(run.column("name"), json!(names));
 }
 
 #[test]
