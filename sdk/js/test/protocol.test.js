@@ -42,6 +42,7 @@ test('a replica names the side that needs an update, and then delivers its chang
   const { url } = await newLink();
   const { pod, signIn } = await newAccount(t, url);
   const { name } = (await pod.account.devices()).find((device) => !device.this);
+  host.options = ['--host', '--browsers', new URL((await pod.account.status()).address).host];
   const reconnect = async (shift) => {
     protocol.shift = shift;
     await host.stop();
@@ -58,7 +59,7 @@ test('a replica names the side that needs an update, and then delivers its chang
   const older = { id: 'RZ-0210', message: /older version of Rhizome and needs an update/ };
   await assert.rejects(signIn(), older);
   await assert.rejects((await closing(t, Rhizome.open())).account.signUp(url), older);
-  const { safety } = await JSON.parse(await pod.ask('replica.overview', JSON.stringify({ sync: await pod.status() }))).data;
+  const { safety } = await pod.ask('replica.overview', JSON.stringify({ sync: await pod.status() }));
   assert.equal(safety.sentence, `${name} needs an update to sync again.`);
 
   await reconnect(1);

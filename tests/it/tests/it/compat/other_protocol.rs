@@ -2,7 +2,9 @@
 
 use super::recording::{await_output, run, run_json};
 use super::views::{TRIP, await_attachments, written_files};
-use crate::support::{Node, PATIENCE, World, add_peer, agree, household, link, skip, until};
+use crate::support::{
+    Node, PATIENCE, World, add_peer, agree, household, laptop_and_phone, link, skip, until,
+};
 use rhizome_api::DeviceKind;
 use rhizome_api::status::{StateWord, StatusAnswer};
 use rhizome_identity::PROTOCOL;
@@ -59,6 +61,7 @@ async fn a_device_that_only_the_host_has_refused_is_named_until_it_connects() {
     let world = World::new();
     let (laptop, mut phone, mut cloud) = household(&world).await;
     add_peer(&laptop, &cloud).await;
+    link(&laptop, &phone, DeviceKind::Phone).await;
     phone.meets("cloud").await;
     phone.stop().await;
 
@@ -91,7 +94,7 @@ async fn a_device_that_only_the_host_has_refused_is_named_until_it_connects() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_pod_says_which_side_of_a_refused_connection_needs_an_update() {
     let world = World::new();
-    let (mut laptop, mut phone, _) = household(&world).await;
+    let (mut laptop, mut phone) = laptop_and_phone(&world).await;
     phone.stop().await;
     let (older, newer) = ("phone needs an update", "so this device needs an update");
     for (protocol, reason) in [(1, older), (PROTOCOL + 1, newer)] {
@@ -125,6 +128,7 @@ async fn the_release_is_refused_and_syncs_after_its_update_if_the_host_is_update
     update(&mut laptop).await;
     names_outdated(&laptop, &["phone"]).await;
     laptop.is_copied_to("cloud").await;
+    await_output(&laptop, &["status"], "Trip: devices of Ana, Ben need an update").await;
     write(&laptop, &[], "new-laptop");
     write(&phone, &[], "old-phone");
     write(&phone, TRIP, "old-phone");
@@ -155,7 +159,7 @@ async fn the_release_is_refused_and_syncs_after_its_update_if_the_host_is_update
     update(&mut ben).await;
     await_output(&ben, &["status"], "its cloud peer runs an older version").await;
     write(&ben, TRIP, "new-ben");
-    let invitation = run_json(&cloud, &["admin", "invite"]).to_string();
+    let invitation = run_json(&cloud, &["admin", "invite", "create"]).to_string();
     let invitation = invitation.split('"').find(|it| it.starts_with("rhizome-peer:")).unwrap();
     let refused = ben.command(&["peer", "add", invitation]).output().unwrap();
     assert!(String::from_utf8_lossy(&refused.stderr).contains("RZ-0210"), "{refused:?}");
