@@ -170,7 +170,8 @@ fn rows_are_not_duplicated_when_the_guess_for_a_growing_file_changes() {
 #[test]
 fn markup_is_read_in_the_encoding_that_it_declares() {
     let links = b"<!DOCTYPE NETSCAPE-Bookmark-file-1>\n<META CONTENT=\"text/html; \
-                  charset=windows-1252\">\n<DL><DT><A HREF=\"https://a.example/\">Ir\xe8ne \xa310</A></DL>";
+                  charset=windows-1252\">\n<DL><DT>\
+                  <A HREF=\"https://a.example/\">Ir\xe8ne \xa310</A></DL>";
     let notes = b"<?xml version=\"1.0\" encoding='ISO-8859-1'?><en-export><note>\
                   <title>Ir\xe8ne \xa310</title><content>x</content></note></en-export>";
     for (path, importer, bytes) in [("a.html", Bookmarks, &links[..]), ("a.enex", Evernote, notes)]
