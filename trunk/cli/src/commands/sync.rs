@@ -106,7 +106,7 @@ fn timed_out(replicas: &[Backlog]) -> ApiError {
     }
     let causes = replicas.iter().filter_map(unfinished).collect();
     let error = ApiError::new(Problem::NOT_CONFIRMED, "the sync did not finish in time");
-    let hint = "run it again to resume, or raise --timeout; rhizome status reports a full peer";
+    let hint = "run it again, or raise --timeout; rhizome status reports a full or outdated peer";
     ApiError { causes, ..error }.hint(hint)
 }
 
