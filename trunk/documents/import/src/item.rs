@@ -75,6 +75,8 @@ pub struct Known {
     /// The hashes that other devices have replaced since the source here was last as new as theirs.
     /// An item that is still like that is a stale copy, whatever the date of its file says.
     pub outdated: Vec<ContentHash>,
+    /// The label of the encoding that the user stated for that batch.
+    pub encoding: Option<String>,
 }
 
 /// What an import will do with an item.
@@ -130,7 +132,7 @@ pub enum SkipReason {
     #[error("already imported with attachments that this source lacks")]
     Poorer,
     /// The item may differ from its document only by a wrong guess of the encoding.
-    #[error("imported before, and the encoding is uncertain; pass --encoding to update it")]
+    #[error("imported before, and the encoding is uncertain; pass --encoding, or save as UTF-8")]
     UncertainEncoding,
     /// The source has the same item again, or a newer version of it.
     #[error("the source has another copy of this item that is at least as new")]
@@ -307,7 +309,14 @@ impl Known {
         }
         let content_hash = fields.get("contentHash")?.as_text()?.parse().ok()?;
         let batch = fields.get("batch")?.as_text()?.to_owned();
-        Some(Known { content_hash, batch, since_ms: None, attachments: 0, outdated: Vec::new() })
+        Some(Known {
+            content_hash,
+            batch,
+            since_ms: None,
+            attachments: 0,
+            outdated: Vec::new(),
+            encoding: None,
+        })
     }
 }
 
@@ -429,11 +438,6 @@ pub enum LossKind {
 }
 
 impl LossKind {
-    /// Whether the text is too likely misread to replace what was imported before.
-    pub(crate) const fn is_uncertain(&self) -> bool {
-        matches!(self, Self::UncertainEncoding { .. } | Self::Replaced { .. })
-    }
-
     /// The encoding that was guessed, or that did not fit.
     pub(crate) const fn encoding(&self) -> Option<&'static str> {
         match self {
@@ -589,7 +593,14 @@ mod tests {
         let (content_hash, batch) = (ContentHash([7; 32]), "b1".to_owned());
         assert_eq!(
             known,
-            Known { content_hash, batch, since_ms: None, attachments: 0, outdated: Vec::new() }
+            Known {
+                content_hash,
+                batch,
+                since_ms: None,
+                attachments: 0,
+                outdated: Vec::new(),
+                encoding: None
+            }
         );
         assert_eq!(Known::from_field(&Field::Null), None);
     }

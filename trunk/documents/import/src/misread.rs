@@ -1,4 +1,4 @@
-//! The encodings in which an earlier import may have read a file.
+//! The encodings in which an earlier import may have read a file, and when to correct it.
 //!
 //! Ids and content hashes depend on the decoded text. The survey also reads a legacy file in these
 //! encodings, so that an item replaces its misread document. They never decide what is stored.
@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 
+use crate::item::{Known, LossKind};
 use crate::text::{first_non_latin_word, guess, has_utf_8_line};
 
 /// How much text releases before 0.3.0 gave to the detector.
@@ -16,6 +17,39 @@ const SAMPLE_BYTES: usize = 64 << 10;
 /// How many lines are guessed singly, and how many of their guesses are tried.
 const LINES_MAX: usize = 64;
 const LINE_GUESSES_MAX: usize = 3;
+
+/// How sure it is that an item's text was decoded correctly. Later variants are less sure.
+#[derive(Clone, Copy, Debug, Eq, Ord, PartialEq, PartialOrd)]
+pub(crate) enum Reading {
+    Certain,
+    /// The name of the guessed encoding.
+    Guessed(&'static str),
+    Uncertain,
+}
+
+impl Reading {
+    /// What a warning says about text for which the user `stated` this encoding.
+    pub(crate) fn of(loss: &LossKind, stated: Option<&'static Encoding>) -> Self {
+        match loss {
+            LossKind::Encoding { encoding } => Self::Guessed(encoding),
+            // The user accepts replacements by stating their encoding.
+            _ if loss.encoding().is_none_or(|it| stated.is_some_and(|own| own.name() == it)) => {
+                Self::Certain
+            }
+            _ => Self::Uncertain,
+        }
+    }
+
+    /// Whether text that was read like this may replace the `known` document.
+    pub(crate) fn may_replace(self, known: &Known) -> bool {
+        let stated = || Encoding::for_label(known.encoding.as_ref()?.as_bytes());
+        match self {
+            Self::Certain => true,
+            Self::Guessed(guess) => stated().is_none_or(|it| it.name() == guess),
+            Self::Uncertain => false,
+        }
+    }
+}
 
 /// The encodings to try, if the file was now read in the `used` ones.
 pub(crate) fn encodings(

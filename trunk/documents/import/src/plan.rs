@@ -10,7 +10,7 @@ use crate::cancellation::Cancellations;
 use crate::copies::Assignment;
 use crate::earlier::Earlier;
 use crate::importer::Importer;
-use crate::item::{Action, DocumentId, ItemKey, Loss, PlannedItem, SkipReason};
+use crate::item::{Action, DocumentId, ItemKey, Known, Loss, PlannedItem, SkipReason};
 use crate::layout::{Column, Layout};
 use crate::report::REPORT_LINES_MAX;
 use crate::revision::{Existing, Revision};
@@ -189,7 +189,12 @@ impl Survey {
             plan.items.push(planned);
         }
         // Unscoped importers also know the items of unrelated sources, such as other mailboxes.
-        if plan.totals.fail == 0 && (importer.is_scoped() || importer == Importer::Keep) {
+        let is_unclear =
+            plan.items.iter().any(|it| it.action == Action::Skip(SkipReason::UncertainEncoding));
+        if plan.totals.fail == 0
+            && !is_unclear
+            && (importer.is_scoped() || importer == Importer::Keep)
+        {
             plan.totals.gone = (earlier.items.len() as u64).saturating_sub(recognised);
         }
         for (at, loss) in losses {
@@ -207,13 +212,24 @@ struct Context<'a> {
     other_events: BTreeMap<(&'a str, Option<i64>), &'a Revision>,
     series: MainEvents,
     cancellations: Cancellations,
+    /// One earlier item for each encoding that was stated, or not stated.
+    by_encoding: Vec<&'a Known>,
 }
 
 impl<'a> Context<'a> {
     fn new(found: &[Found], earlier: &'a Earlier, existing: &'a Existing) -> Self {
         let others = existing.other_events.iter().filter_map(|it| Some((it.key()?, it)));
         let (series, cancellations) = (MainEvents::new(found, existing), Cancellations::new(found));
-        Self { earlier, existing, other_events: others.collect(), series, cancellations }
+        let by_encoding = BTreeMap::from_iter(earlier.items.values().map(|it| (&it.encoding, it)));
+        let by_encoding = by_encoding.into_values().collect();
+        Self {
+            earlier,
+            existing,
+            other_events: others.collect(),
+            series,
+            cancellations,
+            by_encoding,
+        }
     }
 
     /// Sets the action of `planned`, and an event's calendar and cancellation.
@@ -257,7 +273,7 @@ impl<'a> Context<'a> {
 fn judge(
     item: &Item,
     name: &str,
-    Context { earlier, existing, series, .. }: &Context<'_>,
+    Context { earlier, existing, series, by_encoding, .. }: &Context<'_>,
     edited: impl FnOnce() -> bool,
 ) -> Action {
     if item.is_deleted {
@@ -270,7 +286,7 @@ fn judge(
     let (own, stored) = (item.revision.as_deref(), existing.events.get(name));
     let Some(known) = earlier.items.get(name) else {
         // A row is identified by its text, so it may be a stored one that was read differently.
-        if item.has_uncertain_encoding && item.format.is_tabular() && !earlier.items.is_empty() {
+        if item.format.is_tabular() && by_encoding.iter().any(|it| !item.reading.may_replace(it)) {
             return Action::Skip(SkipReason::UncertainEncoding);
         }
         return own.and_then(|own| series.objection(own)).map_or(Action::New, Action::Skip);
@@ -295,7 +311,7 @@ fn judge(
         }
     } else if edited() {
         Action::Skip(SkipReason::Edited)
-    } else if item.has_uncertain_encoding {
+    } else if !item.reading.may_replace(known) {
         Action::Skip(SkipReason::UncertainEncoding)
     } else if let Some(reason) = event.and_then(|(own, stored)| own.objection(stored)) {
         Action::Skip(reason)

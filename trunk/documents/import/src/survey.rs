@@ -12,9 +12,9 @@ use crate::earlier::{Columns, Common, Earlier, Place, continues};
 use crate::field::{ContentHash, Fields, content_hash};
 use crate::import::{Draft, Former, Import};
 use crate::importer::Importer;
-use crate::item::{Action, ItemError, Loss, LossKind, SkipReason};
+use crate::item::{Action, ItemError, Loss, SkipReason};
 use crate::layout::Column;
-use crate::misread;
+use crate::misread::{self, Reading};
 use crate::path::{extension, file_name, hidden_part};
 use crate::plan::{ITEMS_MAX, PlanError, Progress};
 use crate::records::FILE_BYTES_MAX;
@@ -64,7 +64,7 @@ pub(crate) struct Item {
     pub(crate) twin: Option<String>,
     pub(crate) has_weak_id: bool,
     pub(crate) is_deleted: bool,
-    pub(crate) has_uncertain_encoding: bool,
+    pub(crate) reading: Reading,
     /// What earlier imports may have made of it.
     pub(crate) formers: Vec<Former>,
     pub(crate) replaces: Vec<String>,
@@ -142,11 +142,11 @@ impl Import<'_> {
         };
         let at = Progress { bytes, ..Progress::default() };
         let mut surveyor =
-            Surveyor { progress, at, survey, format: self.importer, is_uncertain: false };
+            Surveyor { progress, at, survey, format: self.importer, reading: Reading::Certain };
         for (path, format) in &candidates {
             let bytes = self.library.entries[path].bytes;
             let bytes_done = surveyor.at.bytes_done + bytes;
-            (surveyor.format, surveyor.is_uncertain) = (*format, false);
+            (surveyor.format, surveyor.reading) = (*format, Reading::Certain);
             let start = (surveyor.survey.found.len(), surveyor.survey.losses.len());
             match format {
                 Importer::Csv => surveyor.tables(self, path, bytes)?,
@@ -176,8 +176,8 @@ struct Surveyor<'a> {
     survey: Survey,
     /// The format of the current file.
     format: Importer,
-    /// Whether its encoding is uncertain.
-    is_uncertain: bool,
+    /// How it was decoded, as far as its items have told.
+    reading: Reading,
 }
 
 impl Surveyor<'_> {
@@ -227,10 +227,11 @@ impl Surveyor<'_> {
     }
 
     fn table(&mut self, import: &mut Import<'_>, path: &str, bytes: u64) -> Result<(), PlanError> {
+        let stated = import.encoding;
         let rows = match import.table(path) {
             Ok(table) => {
                 for what in table.losses() {
-                    self.is_uncertain |= what.is_uncertain();
+                    self.reading = self.reading.max(Reading::of(what, stated));
                     let loss = Loss { path: path.to_owned(), what: what.clone() };
                     self.survey.losses.push((None, loss));
                 }
@@ -342,10 +343,10 @@ impl Surveyor<'_> {
                 // The first item has the warning of a file that is decoded as a whole.
                 let is_whole = self.format.is_tabular()
                     || matches!(self.format, Importer::Bookmarks | Importer::Roam);
-                self.is_uncertain = self.is_uncertain && is_whole
-                    || draft.losses.iter().any(LossKind::is_uncertain);
-                let has_uncertain_encoding =
-                    self.is_uncertain && import.encoding.is_none() && !is_ascii(&draft.fields);
+                let first = if is_whole { self.reading } else { Reading::Certain };
+                let own = draft.losses.iter().map(|loss| Reading::of(loss, import.encoding));
+                self.reading = own.fold(first, Reading::max);
+                let is_plain = self.reading == Reading::Certain || is_ascii(&draft.fields);
                 let at = Some(self.survey.found.len());
                 let loss = |what| (at, Loss { path: path.to_owned(), what });
                 self.survey.losses.extend(draft.losses.into_iter().map(loss));
@@ -358,7 +359,7 @@ impl Surveyor<'_> {
                     twin: draft.twin,
                     has_weak_id: draft.has_weak_id,
                     is_deleted: draft.is_deleted,
-                    has_uncertain_encoding,
+                    reading: if is_plain { Reading::Certain } else { self.reading },
                     formers: draft.former.into_iter().map(|former| *former).collect(),
                     replaces: draft.replaces,
                     revision: draft.revision,

@@ -74,10 +74,20 @@ pub(crate) fn guess_warning(sample: &[u8], guessed: &'static Encoding) -> LossKi
         "part of it is UTF-8"
     } else if guessed != WINDOWS_1252 && valid == 0 && invalid().min() == invalid().max() {
         "it has only one kind of special character"
+    } else if sample.windows(3).any(|three| is_lost_sign(three, guessed)) {
+        "a letter next to a number may be a sign such as £"
     } else {
         return LossKind::Encoding { encoding };
     };
     LossKind::UncertainEncoding { encoding, reason }
+}
+
+/// Whether the middle byte is next to a number, and a Windows-1252 sign that `guessed` changes.
+fn is_lost_sign(three: &[u8], guessed: &'static Encoding) -> bool {
+    let &[before, sign @ 0xa1..=0xbf, after] = three else { return false };
+    [before, after].is_ascii()
+        && (before.is_ascii_digit() || after.is_ascii_digit())
+        && guessed.decode(&[sign]).0 != WINDOWS_1252.decode(&[sign]).0
 }
 
 /// Whether a line is UTF-8 and not ASCII.

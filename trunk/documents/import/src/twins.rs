@@ -252,7 +252,7 @@ mod tests {
                 changed_ms: None,
                 has_weak_id: false,
                 is_deleted: false,
-                has_uncertain_encoding: false,
+                reading: crate::misread::Reading::Certain,
                 formers: Vec::new(),
                 replaces: Vec::new(),
                 revision: None,
@@ -268,6 +268,7 @@ mod tests {
             since_ms: None,
             attachments: 0,
             outdated: Vec::new(),
+            encoding: None,
         };
         let items = before.iter().map(|(name, text)| ((*name).to_owned(), known(text))).collect();
         let earlier = Earlier { items, ..Earlier::default() };

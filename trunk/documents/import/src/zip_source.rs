@@ -127,7 +127,9 @@ impl<R: Read + Seek> ZipSource<R> {
             repeated = repeated_names(&mut reader, directory_start)?;
             archive = ZipArchive::new(reader)?;
         }
+        // Windows uses these code pages for the contents of files, and DOS code pages for names.
         let stated = label.and_then(|label| Encoding::for_label(label.as_bytes()));
+        let stated = stated.filter(|it| !it.name().starts_with("windows-125"));
         let mut opened = ZipSource {
             file,
             names: stated.or_else(|| metadata::name_encoding(&archive)),

@@ -162,9 +162,14 @@ fn begin(job: &Job, scope: &str, name: Option<String>) -> Result<BatchRow, ApiEr
         device: job.identity.handle.device().to_string(),
         scope: scope.to_owned(),
         collection: job.collection.clone(),
+        encoding: job.options.encoding.clone(),
         at_ms,
         rank,
         ..BatchRow::default()
+    };
+    let resumed = |row: BatchRow| {
+        let encoding = job.options.encoding.clone().or(row.encoding);
+        BatchRow { finished: false, encoding, ..row }
     };
     let is_of_source =
         |row: &BatchRow| (row.kind, row.scope.as_str(), row.undone) == (job.kind, scope, false);
@@ -188,7 +193,7 @@ fn begin(job: &Job, scope: &str, name: Option<String>) -> Result<BatchRow, ApiEr
             }
             Some(row) if is_of_source(&row) => {
                 let Some(later) = later_than(&row) else {
-                    return Ok(BatchRow { finished: false, ..row });
+                    return Ok(resumed(row));
                 };
                 let message = format!("cannot resume batch `{name}`: `{}` is newer", later.id);
                 Err(ApiError::new(Problem::PRECONDITION, message).hint("retry without --batch"))
@@ -205,7 +210,7 @@ fn begin(job: &Job, scope: &str, name: Option<String>) -> Result<BatchRow, ApiEr
         is_same && !row.finished && row.is_here(&job.identity) && later_than(row).is_none()
     };
     if let Some(row) = earlier.iter().find(is_interrupted) {
-        return Ok(row.clone());
+        return Ok(resumed(row.clone()));
     }
     let id = HEXLOWER.encode(&clock::random::<4>());
     Ok(fresh(format!("{}-{id}", importer(job.kind))))

@@ -33,6 +33,8 @@ pub struct BatchRow {
     pub scope: String,
     /// Where documents went, if somebody said so.
     pub collection: Option<String>,
+    /// The label of the encoding, if the user stated one.
+    pub encoding: Option<String>,
     /// When it began.
     pub at_ms: u64,
     /// What orders it: that time, unless a batch known then says a later one.
@@ -59,7 +61,7 @@ impl BatchRow {
     pub fn to_fields(&self) -> Fields {
         let int = |count: u64| Value::Int(i64::try_from(count).unwrap_or(i64::MAX));
         let collection = self.collection.clone().map_or(Value::Null, Value::Text);
-        Fields::from([
+        let mut fields = Fields::from([
             ("at".to_owned(), Value::Timestamp(Timestamp::at_ms(self.at_ms))),
             ("collection".to_owned(), collection),
             ("failed".to_owned(), int(self.failed)),
@@ -72,7 +74,9 @@ impl BatchRow {
             ("scope".to_owned(), Value::Text(self.scope.clone())),
             ("undone".to_owned(), Value::Bool(self.undone)),
             ("updated".to_owned(), int(self.updated)),
-        ])
+        ]);
+        fields.extend(self.encoding.clone().map(|it| ("encoding".to_owned(), Value::Text(it))));
+        fields
     }
 
     fn from_fields(id: &str, fields: &Fields) -> Option<Self> {
@@ -91,6 +95,7 @@ impl BatchRow {
             device: text(fields, "device").unwrap_or_default().to_owned(),
             scope: text(fields, "scope").unwrap_or_default().to_owned(),
             collection: text(fields, "collection").map(str::to_owned),
+            encoding: text(fields, "encoding").map(str::to_owned),
             at_ms,
             rank: int("rank").max(at_ms),
             imported: int("imported"),
@@ -337,8 +342,8 @@ impl Ledger {
             let content_hash = text(fields, "contentHash")?.parse::<ContentHash>().ok()?;
             let outdated = missed.map(|it| [&it.outdated[..], &[it.content_hash]].concat());
             let outdated = outdated.unwrap_or_default();
-            let batch = batch.id.clone();
-            let known = Known { content_hash, batch, since_ms, attachments, outdated };
+            let (batch, encoding) = (batch.id.clone(), batch.encoding.clone());
+            let known = Known { content_hash, batch, since_ms, attachments, outdated, encoding };
             Some((text(fields, "originalId")?.to_owned(), known))
         };
         let Some((name, known)) = fields.and_then(read) else { return Ok(()) };

@@ -5,7 +5,8 @@ use crate::household::{create, has, link, status, until};
 use rhizome_api::data::{DeleteRequest, GetRequest, LsRequest, SetRequest, UpdateRequest};
 use rhizome_api::file::{SaveEvent, SaveRequest};
 use rhizome_api::import::{
-    ApplyAnswer, ApplyEvent, ApplyRequest, ImportKind, PlanRequest, UndoAnswer, UndoRequest,
+    ApplyAnswer, ApplyEvent, ApplyRequest, ImportKind, ImportOptions, PlanRequest, UndoAnswer,
+    UndoRequest,
 };
 use rhizome_api::{
     DataDelete, DataGet, DataHash, DataLs, DataSet, DataUpdate, DeviceKind, Empty, FileSave,
@@ -88,6 +89,18 @@ async fn an_import_is_planned_applied_and_repeated_without_effect() {
     let batches = pod.call::<ImportList>(&Empty {}).await.unwrap().batches;
     assert_eq!(batches.len(), 1);
     assert!(batches[0].finished && batches[0].imported == 252);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_stated_encoding_corrects_a_guess_and_no_later_guess_undoes_that() {
+    let (pod, dir) = (TestPod::new().await, tempfile::tempdir().unwrap());
+    std::fs::write(dir.path().join("n.md"), b"\xa3ukasz Wi\x9cniewski").unwrap();
+    apply(&pod, dir.path()).await;
+    let options = ImportOptions { encoding: Some("macintosh".into()), ..ImportOptions::default() };
+    let stated = ApplyRequest { options, ..request(dir.path()) };
+    let (_, corrected) = pod.stream::<ImportApply>(&stated).await.all().await.unwrap();
+    let (_, again) = apply(&pod, dir.path()).await;
+    assert_eq!((corrected.updated, again.updated, again.skipped.len()), (1, 0, 1));
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -41,6 +41,7 @@ fn known(content_hash: ContentHash) -> Known {
         since_ms: None,
         attachments: 0,
         outdated: Vec::new(),
+        encoding: None,
     }
 }
 

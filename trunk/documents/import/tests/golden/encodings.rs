@@ -133,6 +133,7 @@ fn an_uncertain_guess_replaces_no_document() {
     let mail = b"Message-ID: <1@a>\nSubject: Ir\xe8ne\n\nx";
     for (path, importer, bytes, label, reason) in [
         ("t.csv", Csv, &b"item,price\nRent,\xa3950\nTea,\xa33\n"[..], "windows-1252", one),
+        ("t.csv", Csv, b"item,price\nCaf\xe9,\xa34\nRent,\xa3950\n", "windows-1252", "such as £"),
         ("n.md", Markdown, b"The rent is \xa3950", "windows-1252", one),
         ("a.eml", Mbox, mail, "windows-1252", one),
         ("n.md", Markdown, b"Gr\xc3\xbc\xc3\x9fe\nit\x92s", "utf-8", mixed),
@@ -149,10 +150,26 @@ fn an_uncertain_guess_replaces_no_document() {
 }
 
 #[test]
+fn a_guess_does_not_replace_what_a_stated_encoding_gave() {
+    let source = file("t.csv", WINDOWS_1250.encode(&format!("name,n\n{NAME},1\n")).0.into_owned());
+    for (label, skipped) in [("windows-1252", 1), ("macintosh", 1), ("cp1250", 0)] {
+        let (mut earlier, mut existing) = (Earlier::default(), Existing::default());
+        Run::with(&source, Csv, stated(label), &earlier).note(&mut earlier, &mut existing);
+        earlier.items.values_mut().for_each(|known| known.encoding = Some(label.to_owned()));
+        let totals = Run::with(&source, Csv, Options::default(), &earlier).plan.totals;
+        assert_eq!((totals.skip, totals.same, totals.gone), (skipped, 1 - skipped, 0), "{label}");
+    }
+}
+
+#[test]
 fn a_row_with_replaced_bytes_is_not_added_to_an_earlier_import() {
     let first = Run::new(&file("t.csv", "name,n\nRené,1\nKim,2\n"), Csv);
     let damaged = file("t.csv", b"\xef\xbb\xbfname,n\nRen\xe9,1\nKim,2\nLee,3\n");
     assert_eq!(first.then(&damaged, Csv), [1, 0, 1]);
+    // The byte order mark overrides the stated encoding.
+    let (mut earlier, mut existing) = (Earlier::default(), Existing::default());
+    first.note(&mut earlier, &mut existing);
+    assert_eq!(Run::with(&damaged, Csv, stated("windows-1252"), &earlier).plan.totals.skip, 1);
 }
 
 #[test]
@@ -215,9 +232,12 @@ fn zip_names_from_windows_are_read_in_their_code_page() {
         while let Some(at) = zip.windows(raw.len()).position(|it| it == placeholder.as_bytes()) {
             zip[at..at + raw.len()].copy_from_slice(raw);
         }
-        let run = Run::new(&ZipSource::open(std::io::Cursor::new(zip)).unwrap(), Markdown);
-        assert_eq!(run.column("title"), json!([name]));
-        run.reports("file names are not UTF-8");
+        for contents in [None, Some("windows-1252")] {
+            let source = ZipSource::open_with_encoding(std::io::Cursor::new(zip.clone()), contents);
+            let run = Run::new(&source.unwrap(), Markdown);
+            assert_eq!(run.column("title"), json!([name]));
+            run.reports("file names are not UTF-8");
+        }
     }
 }
 

@@ -78,6 +78,7 @@ fn outcome(source: &MemorySource, importer: Importer) -> Value {
                     batch: "first".to_owned(),
                     since_ms: None,
                     outdated: Vec::new(),
+                    encoding: None,
                 };
                 earlier.items.insert(item.key.original_id.clone(), known);
                 shown["document"] = json!(format!("{}/{}", read.collection, read.id));

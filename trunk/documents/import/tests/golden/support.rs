@@ -123,6 +123,7 @@ pub fn known(content_hash: ContentHash) -> Known {
         since_ms: None,
         attachments: 0,
         outdated: Vec::new(),
+        encoding: None,
     }
 }
 
