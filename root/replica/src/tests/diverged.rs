@@ -211,10 +211,12 @@ fn a_sole_voter_does_not_prune_while_a_peer_has_a_longer_order() {
 fn a_device_that_knows_of_two_orders_does_not_prune_after_a_restart() {
     let mut world = restored();
     world.write(LAPTOP, "notes", b"forked");
-    let (base, ..) = checkpoint_on(&mut world, LAPTOP);
-    sync(&mut world);
-    world.reopen(LAPTOP, true);
-    let node = &world.nodes[LAPTOP];
+    meet(&mut world, &[LAPTOP, 2]);
+    world.disconnect(LAPTOP, 2);
+    let (base, ..) = checkpoint_on(&mut world, 2);
+    meet(&mut world, &[OTHER, 2]);
+    world.reopen(2, true);
+    let node = &world.nodes[2];
     let access = Access { index: &mut Overlay::new(&node.index), blocks: &node.shelf };
     let verdict = node.replica.may_prune(&access, &base, true).unwrap();
     assert_eq!(verdict, Err(PruneObstacle::TwoOrders));
