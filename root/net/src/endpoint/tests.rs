@@ -138,15 +138,16 @@ async fn a_server_of_protocol_1_needs_an_update() {
 }
 
 #[tokio::test]
-async fn a_client_of_protocol_1_gets_the_alert_and_is_identified_at_its_next_attempt() {
+async fn a_client_of_protocol_1_gets_the_alert_and_is_identified_at_its_next_attempts() {
     let (client, server, error) = dial_across(1, PROTOCOL).await;
     assert!(matches!(error, ConnectError::Protocol { .. }));
     let dial = || client.connect(server.local_addr(), NAME, CLIENT, Expect::Any);
-    let (link, incoming) = tokio::join!(dial(), server.accept());
-    let Incoming { peer, refused, .. } = incoming.unwrap();
-    assert_eq!((peer, refused), (device_of(&CLIENT), Some(OtherProtocol::Older)));
-    assert!(matches!(link.unwrap().closed().await, LinkError::ClosedByPeer { code: 6, .. }));
-    assert!(matches!(dial().await, Err(ConnectError::Protocol { .. })));
+    for _ in 0..2 {
+        let (link, incoming) = tokio::join!(dial(), server.accept());
+        let Incoming { peer, refused, .. } = incoming.unwrap();
+        assert_eq!((peer, refused), (device_of(&CLIENT), Some(OtherProtocol::Older)));
+        assert!(matches!(link.unwrap().closed().await, LinkError::ClosedByPeer { code: 6, .. }));
+    }
 }
 
 /// Dials with `tls`, however wrong it is, and says how the connection ended.
