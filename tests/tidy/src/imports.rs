@@ -129,9 +129,13 @@ pub const TABLE: &[Row] = &[
             "trunk/documents/request",
         ],
     ),
+    pure("trunk/sites/location", &[]),
+    pure("trunk/documents/publish", &["trunk/documents/api", "trunk/documents/files"]),
     pure(
         "trunk/documents/handlers",
         &[
+            "trunk/documents/publish",
+            "trunk/sites/location",
             "trunk/documents/lines",
             "root/block",
             "root/seal",
@@ -417,6 +421,7 @@ pub const TABLE: &[Row] = &[
             "trunk/documents/api",
             "trunk/documents/lens",
             "trunk/documents/reduce",
+            "trunk/documents/files",
             "trunk/documents/handlers",
             "trunk/documents/request",
             "trunk/daemon/home",
@@ -484,7 +489,6 @@ pub const TABLE: &[Row] = &[
             "trunk/daemon/node",
         ],
     ),
-    pure("trunk/sites/location", &[]),
     io(
         "trunk/sites/links",
         &[

@@ -1,8 +1,10 @@
 //! Serves the methods of `trunk/documents/handlers` in a pod.
 
 use crate::apps::foreign;
+use ignore::gitignore::GitignoreBuilder;
 use rhizome_api::app::Grant;
 use rhizome_api::{ApiError, Method, Problem};
+use rhizome_handlers::outgoing::IgnoreRules;
 use rhizome_handlers::space::SpacePlatform;
 use rhizome_handlers::{BoxFuture, Context, Events, Handler, Platform, Registry, StreamHandler};
 use rhizome_identity::DeviceId;
@@ -48,6 +50,21 @@ impl Context for PodContext {
 
     fn spaces(&self) -> Result<Arc<dyn SpacePlatform>, ApiError> {
         Ok(rhizome_sharing::platform(self.0.node(), &self.0.person()?))
+    }
+
+    fn ignore_rules(&self, text: &[u8]) -> Result<IgnoreRules, ApiError> {
+        let mut builder = GitignoreBuilder::new(".");
+        for line in String::from_utf8_lossy(text).trim_start_matches('\u{feff}').lines() {
+            // Folder sync reports an invalid rule, and goes on without it too.
+            let _ = builder.add_line(None, &rhizome_files::nfc(line));
+        }
+        let rules = builder.build().map_err(|error| {
+            ApiError::new(Problem::INVALID, format!("cannot use `.rhizomeignore`: {error}"))
+        })?;
+        Ok(Box::new(move |path| {
+            rules.matched(path.as_str(), false).is_ignore()
+                || path.ancestors().any(|above| rules.matched(above.as_str(), true).is_ignore())
+        }))
     }
 
     fn identity_of(&self, device: &DeviceId) -> Option<Arc<dyn Platform>> {

@@ -1,9 +1,10 @@
 //! The caller of one request, and the replicas that it can reach.
 
+use crate::outgoing::IgnoreRules;
 use crate::platform::{BoxFuture, Platform};
 use crate::space::SpacePlatform;
-use rhizome_api::ApiError;
 use rhizome_api::app::Grant;
+use rhizome_api::{ApiError, Problem};
 use rhizome_identity::DeviceId;
 use rhizome_lens::registry::Registry;
 use rhizome_schema::CollectionPath;
@@ -63,6 +64,16 @@ pub trait Context: Send + Sync {
     /// Fails with `NOT_PERMITTED`.
     fn check_write(&self, _app: &str, _collection: &CollectionPath) -> Result<(), ApiError> {
         Ok(())
+    }
+
+    /// Compiles a folder's `.rhizomeignore`.
+    ///
+    /// # Errors
+    ///
+    /// Fails in a browser, where the matcher would be too large a download.
+    fn ignore_rules(&self, _text: &[u8]) -> Result<IgnoreRules, ApiError> {
+        let message = "this folder has ignore rules, which only a computer can apply";
+        Err(ApiError::new(Problem::PRECONDITION, message).hint("share it from a computer"))
     }
 
     /// The cache of compiled schemas.

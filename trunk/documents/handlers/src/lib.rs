@@ -15,6 +15,7 @@ pub mod files;
 pub mod history;
 mod merging;
 mod methods;
+pub mod outgoing;
 mod platform;
 pub mod quarantine;
 pub mod receipt;

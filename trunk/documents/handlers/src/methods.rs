@@ -83,6 +83,7 @@ handlers! {
     FilesHistory => files::browse::history;
     FilesTrash => files::browse::trash;
     FilesRead => files::content::read;
+    FilesOutgoing => crate::outgoing::preview;
     FilesUpload => files::content::upload;
     FilesPut => files::edit::put;
     FilesMove => files::edit::rename;

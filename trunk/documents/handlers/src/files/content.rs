@@ -33,7 +33,7 @@ const OFFLINE_TIMEOUT: Duration = Duration::from_secs(2);
 pub type Chunks = Box<dyn FnMut() -> Result<Vec<u8>, ApiError> + Send>;
 
 /// The blocks of one replica.
-pub(super) struct Blocks<'a> {
+pub(crate) struct Blocks<'a> {
     platform: Arc<dyn SpacePlatform>,
     replica: &'a dyn Platform,
 }
@@ -128,12 +128,12 @@ pub(crate) async fn upload(
 }
 
 impl<'a> Blocks<'a> {
-    pub(super) fn of(context: &dyn Context, replica: &'a dyn Platform) -> Result<Self, ApiError> {
+    pub(crate) fn of(context: &dyn Context, replica: &'a dyn Platform) -> Result<Self, ApiError> {
         Ok(Self { platform: context.spaces()?, replica })
     }
 
     /// Reads from `offset`, to the end of its chunk at most. `name` is for errors.
-    pub(super) async fn range(
+    pub(crate) async fn range(
         &self,
         name: &str,
         content: Option<&BlobRef>,
