@@ -47,6 +47,7 @@ pub mod net;
 #[cfg(test)]
 mod openapi;
 pub mod operations;
+pub mod outgoing;
 pub mod peer;
 pub mod pin;
 pub mod pod;
@@ -65,6 +66,7 @@ mod secret;
 pub mod select;
 #[cfg(test)]
 mod shapes;
+pub mod share;
 pub mod signup;
 pub mod site;
 pub mod snapshot;

@@ -32,8 +32,8 @@ use crate::{
     admin, alarm, app, backup, cluster, conflict, console, data, device, file, identity, import,
     list, log, peer, pin, pod, quarantine, recovery, snapshot, status, text,
 };
-use crate::{binding, contact, link, net, presence, proposal, rules, space};
-use crate::{changes, files, folder, gateway, mirror, operations, search, site, social};
+use crate::{binding, contact, link, net, outgoing, presence, proposal, rules, space};
+use crate::{changes, files, folder, gateway, mirror, operations, search, share, site, social};
 
 with_folder_rows! {
     /// Returns the pod's sync, durability and storage status.
@@ -759,6 +759,9 @@ with_folder_rows! {
     /// Reads a range of a file version's contents.
     FilesRead = "files.read": files::ReadRequest => files::ReadAnswer
         { apps: Handler, space: Named, lens: No, console: Yes, audit: No };
+    /// Lists the files that a link or share of a source would publish, and those that it withholds.
+    FilesOutgoing = "files.outgoing": outgoing::OutgoingRequest => outgoing::OutgoingAnswer
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
     /// Searches the text of PDF, office and text files.
     FilesSearch = "files.search": file_search::FileSearchRequest => file_search::FileSearchAnswer
         { apps: Handler, space: Named, lens: No, console: Yes, audit: No };

@@ -51,6 +51,8 @@ const SOURCES: &[(&str, &str)] = &[
     ("import", include_str!("import.rs")),
     ("file", include_str!("file.rs")),
     ("files", include_str!("files.rs")),
+    ("outgoing", include_str!("outgoing.rs")),
+    ("share", include_str!("share.rs")),
     ("file_search", include_str!("file_search.rs")),
     ("folder", include_str!("folder.rs")),
     ("", include_str!("secret.rs")),

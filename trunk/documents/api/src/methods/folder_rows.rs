@@ -1,6 +1,6 @@
-//! The `folder.*` rows of the table of methods.
+//! The `folder.*` and `share.*` rows of the table of methods.
 
-/// Declares the given methods, followed by the `folder.*` methods.
+/// Declares the given methods, followed by the `folder.*` and `share.*` methods.
 macro_rules! with_folder_rows { ($($rows:tt)*) => { with_link_rows! {
     $($rows)*
 
@@ -55,6 +55,15 @@ macro_rules! with_folder_rows { ($($rows:tt)*) => { with_link_rows! {
     /// Sets how long a folder keeps ended versions.
     FolderKeep = "folder.keep": folder::KeepRequest => folder::FolderStatus
         { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Copies a private folder, directory or file to a space, and keeps the copy up to date.
+    ShareCreate = "share.create": share::ShareCreateRequest => share::ShareCreated
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Stops a share. If the state is `withdrawing`, the pod finishes when it reaches the space.
+    ShareStop = "share.stop": share::ShareStopRequest => share::Share
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
+    /// Lists the shares, each compared with its original now.
+    ShareList = "share.list": Empty => share::SharesAnswer
+        { apps: No, space: No, lens: No, console: Yes, audit: No };
 } } }
 
 pub(super) use with_folder_rows;
