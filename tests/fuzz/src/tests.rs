@@ -107,6 +107,8 @@ const STORED: &[(&str, &str, u32)] = &[
     ("social", "tests/fuzz/corpus/social/host-meta", 1),
     ("social", "tests/fuzz/corpus/social/host-meta-json", 1),
     ("search", "tests/fuzz/corpus/search/syntax", 2),
+    ("location", "trunk/sites/location/fixtures/fragmented.mp4", 2),
+    ("location", "trunk/sites/location/fixtures/located.m4a", 2),
     ("location", "trunk/sites/location/fixtures/located.gif", 2),
     ("location", "trunk/sites/location/fixtures/located.heic", 2),
     ("location", "trunk/sites/location/fixtures/located.jpg", 2),

@@ -1,7 +1,7 @@
 //! The boxes of the ISO base media file format (ISO/IEC 14496-12), which QuickTime shares.
 
 use crate::LocationError::{self, Damaged};
-use crate::Patches;
+use crate::patches::Edits;
 use std::ops::Range;
 
 /// Reads big-endian numbers from the front of a slice.
@@ -49,9 +49,9 @@ impl Header {
     }
 
     /// Turns the box into empty padding.
-    pub(crate) fn blank(&self, patches: &mut Patches) {
-        patches.write(self.start + 4..self.start + 8, b"free".to_vec());
-        patches.blank(self.body.clone());
+    pub(crate) fn blank(&self, edits: &mut Edits) {
+        edits.write(self.start + 4..self.start + 8, b"free".to_vec());
+        edits.blank(self.body.clone());
     }
 }
 
@@ -83,14 +83,15 @@ impl<'a> Node<'a> {
         self.children(0)?.into_iter().find(|it| it.header.kind == *kind).ok_or(Damaged)
     }
 
+    /// The fields of the first child of this type, after its version and flags.
+    pub(crate) fn fields(&self, kind: &[u8; 4]) -> Result<Fields<'a>, LocationError> {
+        Ok(Fields(self.child(kind)?.body.get(4..).ok_or(Damaged)?))
+    }
+
     /// Blanks the children of other types.
-    pub(crate) fn keep(
-        &self,
-        kinds: &[&[u8; 4]],
-        patches: &mut Patches,
-    ) -> Result<(), LocationError> {
+    pub(crate) fn keep(&self, kinds: &[&[u8; 4]], edits: &mut Edits) -> Result<(), LocationError> {
         let others = self.children(0)?.into_iter().filter(|it| !it.header.is_any(kinds));
-        others.for_each(|child| child.header.blank(patches));
+        others.for_each(|child| child.header.blank(edits));
         Ok(())
     }
 }

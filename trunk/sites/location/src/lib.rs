@@ -1,22 +1,38 @@
-//! Removes the metadata that can hold a location from photos and videos.
+//! Removes the metadata that can hold a location from photos, videos and other files.
 //!
 //! Metadata is overwritten in place, so a file keeps its length and its offsets, and can be
-//! streamed. Each format lists the parts to keep; everything else is blanked. Of EXIF, only the
-//! orientation and the capture time remain. `docs/format/links.md` has the lists.
+//! streamed. A photo or video keeps the parts that its format lists, and the data that its kept
+//! pictures and tracks refer to; everything else is blanked. Of EXIF, only the orientation and the
+//! capture time remain. `docs/format/links.md` has the lists.
 
 mod boxes;
+mod embedded;
+mod fragments;
 mod heif;
 mod movie;
 mod patches;
 mod pictures;
+mod positions;
+mod ranges;
+mod samples;
+mod source;
+mod tags;
 #[cfg(test)]
 mod tests;
 mod webm;
 
 pub use patches::Patches;
+pub use source::Source;
 
-/// The most bytes that are read at once: a whole picture, or the index of a video.
-const READ_BYTES_MAX: u64 = 256 << 20;
+use patches::Edits;
+use source::File;
+
+/// Rises whenever [`plan`] removes more than before. A stored copy that was cleaned under an
+/// earlier number must be made again.
+pub const REVISION: u32 = 2;
+
+/// How much of a file decides its format.
+const START_BYTES: u64 = 4096;
 
 /// Extensions whose formats are understood.
 const SUPPORTED: [&str; 17] = [
@@ -59,66 +75,62 @@ pub enum LocationError {
     /// The format, or this variant of it, is not understood.
     #[error("its location cannot be removed from this format")]
     Unsupported,
+    /// The file exists to hold positions, as a GPS track does.
+    #[error("it is a record of locations")]
+    Positions,
     /// The file does not follow its format.
     #[error("its location cannot be removed, because the file is damaged")]
     Damaged,
-    /// The reader failed.
+    /// The source failed.
     #[error("it cannot be read")]
     Unreadable,
 }
 
-/// Returns exactly the requested number of bytes from an offset, or `None` after a failure.
-pub type Reader<'a> = &'a mut dyn FnMut(u64, usize) -> Option<Vec<u8>>;
-
-/// The changes that remove any location from a file. Other than photos and videos get none.
+/// The changes that remove any location from a file. A file of an unknown format gets none.
 ///
 /// # Errors
 ///
-/// Fails if the name or the contents are those of a photo or video that cannot be cleaned.
-pub fn plan(name: &str, length: u64, reader: Reader) -> Result<Patches, LocationError> {
-    let extension = name.rsplit_once('.').map(|(_, it)| it.to_ascii_lowercase());
-    let extension = extension.as_deref().unwrap_or_default();
+/// Fails if the name or the contents are those of a format that holds locations, and the file
+/// cannot be cleaned.
+pub async fn plan(
+    name: &str,
+    length: u64,
+    source: &mut impl Source,
+) -> Result<Patches, LocationError> {
+    let name = name.to_ascii_lowercase();
+    let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
     if UNSUPPORTED.contains(&extension) {
         return Err(LocationError::Unsupported);
     }
-    let (mut file, mut patches) = (File { length, reader }, Patches::default());
-    let is_media = SUPPORTED.contains(&extension);
-    match &file.read(0, length.min(12))?[..] {
+    let (file, mut edits) = (&mut File::new(length, source), Edits::default());
+    let is_audio = AUDIO.contains(&extension);
+    match &file.read(0, length.min(START_BYTES)).await?[..] {
+        [] => Ok(()),
         start if UNSUPPORTED_SIGNATURES.iter().any(|it| start.starts_with(it)) => {
             Err(LocationError::Unsupported)
         }
-        [0xff, 0xd8, 0xff, ..] => pictures::jpeg(&file.read(0, length)?, &mut patches),
-        [0x89, b'P', b'N', b'G', ..] => pictures::png(&file.read(0, length)?, &mut patches),
-        [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P'] => {
-            pictures::webp(&file.read(0, length)?, &mut patches)
+        [0xff, 0xd8, 0xff, ..] => pictures::jpeg(&file.read(0, length).await?, &mut edits),
+        [0x89, b'P', b'N', b'G', ..] => pictures::png(&file.read(0, length).await?, &mut edits),
+        [b'R', b'I', b'F', b'F', _, _, _, _, b'W', b'E', b'B', b'P', ..] => {
+            pictures::webp(&file.read(0, length).await?, &mut edits)
         }
         [b'G', b'I', b'F', b'8', b'7' | b'9', b'a', ..] => {
-            pictures::gif(&file.read(0, length)?, &mut patches)
+            pictures::gif(&file.read(0, length).await?, &mut edits)
         }
-        [0x1a, 0x45, 0xdf, 0xa3, ..] if extension != "mka" => webm::clean(&mut file, &mut patches),
-        [0, _, _, _, b'f', b't', b'y', b'p', ..] if !AUDIO.contains(&extension) => {
-            movie::clean(&mut file, &mut patches)
+        [0x1a, 0x45, 0xdf, 0xa3, ..] if extension != "mka" => webm::clean(file, &mut edits).await,
+        start if movie::is_movie(start) || SUPPORTED.contains(&extension) => {
+            movie::clean(file, is_audio, &mut edits).await
         }
-        [] => Ok(()),
-        _ if is_media => movie::clean(&mut file, &mut patches),
+        start if positions::is_track(&name, start) => Err(LocationError::Positions),
+        start if positions::is_xmp(start) => Err(LocationError::Unsupported),
+        start if start.starts_with(b"%PDF-") || extension == "pdf" => {
+            embedded::clean_pdf(file, &mut edits).await
+        }
+        start if embedded::is_sound(extension, start) => embedded::check_sound(file, start).await,
+        start if positions::is_json(start) && extension != "md" => {
+            positions::clean_json(file, &mut edits).await
+        }
         _ => Ok(()),
     }?;
-    Ok(patches)
-}
-
-struct File<'a> {
-    length: u64,
-    reader: Reader<'a>,
-}
-
-impl File<'_> {
-    fn read(&mut self, offset: u64, bytes: u64) -> Result<Vec<u8>, LocationError> {
-        if offset.checked_add(bytes).is_none_or(|end| end > self.length) {
-            return Err(LocationError::Damaged);
-        }
-        if bytes > READ_BYTES_MAX {
-            return Err(LocationError::Unsupported);
-        }
-        (self.reader)(offset, bytes as usize).ok_or(LocationError::Unreadable)
-    }
+    Ok(edits.finish())
 }
