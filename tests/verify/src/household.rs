@@ -10,7 +10,7 @@ use std::path::Path;
 const FOLDER: &str = "trunk/cli/test/household";
 
 /// The scripts of the default run. Nightly runs have all.
-const SCRIPTS: [&str; 12] = [
+const SCRIPTS: [&str; 13] = [
     "corrupt-only-copy",
     "delete-calendar",
     "evicted-backup",
@@ -22,6 +22,7 @@ const SCRIPTS: [&str; 12] = [
     "old-directory",
     "replace",
     "select-unsaved",
+    "sharing",
     "vault-overlap",
 ];
 
@@ -61,10 +62,12 @@ fn seeds(options: Options) -> (u64, u64) {
     options.seeds.unwrap_or(if options.long { NIGHTLY_SEEDS } else { SEEDS })
 }
 
-/// The seeds that the caller named, or else also the oracle's tests and the scripts.
+/// The seeds that the caller named, or else also the oracle's tests and the scripts. Bulk seeds
+/// also run in the small household for links and shares.
 fn jobs(root: &Path, tally: &Path, options: Options) -> Vec<Job> {
     // A run mostly waits, so bulk seeds need more processes to keep the cores busy.
-    let load = if options.long || options.seeds.is_some() { Load::Light } else { Load::Medium };
+    let is_bulk = options.long || options.seeds.is_some();
+    let load = if is_bulk { Load::Light } else { Load::Medium };
     let job = |arguments: &[&str]| Job {
         name: format!("node {}", arguments.join(" ")),
         step: js::test_runner("node", root).with(arguments),
@@ -78,11 +81,14 @@ fn jobs(root: &Path, tally: &Path, options: Options) -> Vec<Job> {
     };
     let mut selected = Vec::new();
     if options.seeds.is_none() {
-        selected.push(job(&["--test", &format!("{FOLDER}/oracle.test.js")]));
+        let tests = ["sharing/approval", "oracle"].map(|name| format!("{FOLDER}/{name}.test.js"));
+        selected.push(job(&["--test", &tests[0], &tests[1]]));
         selected.extend(scripts(root, options).iter().map(|script| play("--script", script)));
     }
     let (from, to) = seeds(options);
-    selected.extend((from..to).map(|seed| play("--seed", &seed.to_string())));
+    for flag in if is_bulk { &["--seed", "--sharing"][..] } else { &["--seed"] } {
+        selected.extend((from..to).map(|seed| play(flag, &seed.to_string())));
+    }
     selected
 }
 
@@ -131,7 +137,8 @@ mod tests {
         for end in ["oracle.test.js", "scripts/vault-overlap.txt", "--seed 2"] {
             assert!(default.iter().any(|name| name.ends_with(end)), "{default:?}");
         }
-        let expected = [7, 8].map(|seed| format!("node {FOLDER}/run.js --seed {seed}"));
+        let expected = ["--seed 7", "--seed 8", "--sharing 7", "--sharing 8"]
+            .map(|flags| format!("node {FOLDER}/run.js {flags}"));
         assert_eq!(names(Options { seeds: Some((7, 9)), ..Options::default() }), expected);
     }
 
@@ -141,7 +148,7 @@ mod tests {
         for name in names(Options::default()) {
             assert!(nightly.contains(&name), "{name}");
         }
-        for end in ["scripts/move-host.txt", "--seed 199"] {
+        for end in ["scripts/move-host.txt", "--seed 199", "--sharing 199"] {
             assert!(nightly.iter().any(|name| name.ends_with(end)), "{nightly:?}");
         }
     }

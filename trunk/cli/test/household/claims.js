@@ -50,6 +50,13 @@ export const CLAIMS = {
   shared: { says: "a space has the selection and its members' changes", check: notLinked, isEventual: true },
   original: { says: 'sharing changes no private file', check: changed },
   active: { says: 'a new share is active only once its files are copied', check: notCopied },
+  mirrored: { says: "a computer gets the other's changes and private modes", check: ownCheck, isEventual: true },
+  listed: { says: 'a link has the files that its command listed', check: ownCheck },
+  approved: { says: 'visitors and members get only what the owner approved', check: ownCheck },
+  exported: { says: "a member's export and history have only what was approved", check: ownCheck },
+  whole: { says: 'what was approved arrives whole, or the owner is asked', check: ownCheck, isEventual: true },
+  gone: { says: 'what was deleted, hidden or withdrawn is no longer served', check: ownCheck, isEventual: true },
+  later: { says: 'a later member gets nothing that was withdrawn', check: ownCheck },
   private: { says: 'only its readers can read a write', check: leaked },
   recovers: { says: 'when faults stop, status turns green', check: notGreen, isEventual: true },
   advised: { says: 'following the hints ends them', check: stillAdvised, isEventual: true },
@@ -72,6 +79,11 @@ export async function verify(world, claim, subject = {}) {
     const isTimeout = error.message.startsWith(`timed out waiting until ${claim}`);
     throw isTimeout ? new Violation(claim, problems, `\n${error.message}`) : error;
   });
+}
+
+/** The claims of `sharing/` bring their own checks. */
+function ownCheck(_, { problems }) {
+  return problems();
 }
 
 function crashed(world) {

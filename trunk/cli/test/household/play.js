@@ -9,14 +9,27 @@ import { audit } from './copies.js';
 import { create } from './edits.js';
 import { heal } from './heal.js';
 import { ROWS, parse } from './script.js';
+import { SHARING } from './sharing/steps.js';
 import { World } from './world.js';
+
+const WHOLE = {
+  rows: ROWS,
+  World,
+  setUp,
+  afterStep: (world) => verify(world, 'written'),
+  finish,
+  perform,
+};
 
 /**
  * Returns how often each claim was tested. After a failure, it also returns the error, the lines
  * up to the failing one, and the pods' states. What it passes to `log` is itself a script.
  */
 export async function play(lines, log) {
-  const [world, played] = [new World(), []];
+  const isSharing = lines[0] === 'sharing';
+  const [household, played] = isSharing ? [SHARING, lines.slice(0, 1)] : [WHOLE, []];
+  const world = new household.World();
+  played.forEach((line) => log(line));
   const timed = async (title, action) => {
     log(title);
     const startMs = performance.now();
@@ -24,14 +37,14 @@ export async function play(lines, log) {
     log(`  # ${note} (${((performance.now() - startMs) / 1000).toFixed(1)} s)`);
   };
   try {
-    await timed('# set-up', () => setUp(world));
-    for (const line of lines) {
+    await timed('# set-up', () => household.setUp(world));
+    for (const line of lines.slice(played.length)) {
       played.push(line);
-      await timed(line, () => perform(world, parse(line)));
+      await timed(line, () => step(household, world, line));
       await verify(world, 'running');
-      await verify(world, 'written');
+      await household.afterStep(world);
     }
-    await timed('# end', () => finish(world));
+    await timed('# end', () => household.finish(world));
     return { tested: world.tested };
   } catch (error) {
     return { tested: world.tested, error, played, states: await statesOf(world) };
@@ -67,16 +80,21 @@ async function finish(world) {
   return 'green';
 }
 
-async function perform(world, { name, args }) {
+async function step(household, world, line) {
+  const { name, args } = parse(line, household.rows);
   if (name === 'expect') {
     const count = (args.step ? world.applied.get(args.step) : world.tested.get(args.claim)) ?? 0;
     assert.ok(count >= (args.count ?? 1), `${args.step ?? args.claim} was reached ${count} times`);
     return 'tested';
   }
+  const note = await household.perform(world, name, args);
+  if (note) world.applied.set(name, (world.applied.get(name) ?? 0) + 1);
+  return note;
+}
+
+async function perform(world, name, args) {
   const [pod, machine, { area }] = [world.pods[args.pod], world.pods[args.machine], args];
   if (area && !pod.areas.includes(area)) return undefined;
   if (pod && !(ROWS[name].worksOffline && isFolder(area))) await world.start(pod);
-  const note = await ROWS[name].run(world, { ...args, pod, machine });
-  if (note) world.applied.set(name, (world.applied.get(name) ?? 0) + 1);
-  return note;
+  return ROWS[name].run(world, { ...args, pod, machine });
 }

@@ -5,21 +5,27 @@ import { parseArgs } from 'node:util';
 import { CLAIMS } from './claims.js';
 import { play } from './play.js';
 import { generate, linesOf, shrink } from './script.js';
+import { generateSharing } from './sharing/steps.js';
 
-const USAGE = 'run.js (--seed N [--steps N] | --script FILE) [--print] [--shrink] [--tally FILE]';
+const USAGE =
+  'run.js (--seed N | --sharing N | --script FILE) [--steps N] [--print] [--shrink] [--tally FILE]';
 
 const [string, boolean] = [{ type: 'string' }, { type: 'boolean' }];
-const source = { seed: string, steps: { ...string, default: '25' }, script: string };
+const source = { seed: string, sharing: string, steps: string, script: string };
 const options = { ...source, print: boolean, shrink: boolean, tally: string };
 const { values } = parseArgs({ options });
 
-if ((values.seed === undefined) === (values.script === undefined)) {
+const SOURCES = {
+  seed: (seed) => generate(seed, Number(values.steps ?? 25)),
+  sharing: (seed) => generateSharing(seed, Number(values.steps ?? 14)),
+  script: (path) => linesOf(readFileSync(path, 'utf8')),
+};
+const [chosen, ...others] = Object.keys(SOURCES).filter((name) => name in values);
+if (!chosen || others.length > 0) {
   console.error(`usage: ${USAGE}`);
   process.exit(2);
 }
-const lines = values.script
-  ? linesOf(readFileSync(values.script, 'utf8'))
-  : generate(values.seed, Number(values.steps));
+const lines = SOURCES[chosen](values[chosen]);
 
 if (values.print) console.log(lines.join('\n'));
 else process.exit((await holds()) ? 0 : 1);

@@ -84,9 +84,9 @@ function addSequel(slots, index, random, { gapMax, alternatives }, pod) {
 export const linesOf = (text) =>
   text.split('\n').map((line) => line.replace(/#.*/, '').trim()).filter(Boolean);
 
-export function parse(line) {
+export function parse(line, rows) {
   const [name, ...words] = line.split(/ +/);
-  assert.ok(name === 'expect' || Object.hasOwn(ROWS, name), `unknown step: ${line}`);
+  assert.ok(name === 'expect' || Object.hasOwn(rows, name), `unknown step: ${line}`);
   const pairs = words.map((word) => word.split('='));
   const typed = pairs.map(([key, value]) => [key, /^\d+$/.test(value) ? Number(value) : value]);
   return { name, args: Object.fromEntries(typed) };

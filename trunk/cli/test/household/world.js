@@ -48,7 +48,7 @@ export class World {
   #names = 0;
 
   get computers() {
-    return Object.keys(OWNERS).map((role) => this.pods[role]);
+    return Object.keys(OWNERS).flatMap((role) => this.pods[role] ?? []);
   }
 
   get everyone() {
@@ -74,7 +74,7 @@ export class World {
     const starting = [this.newHost(), ...Object.keys(OWNERS).map(addComputer)];
     const [, laptop, desktop, ben] = await Promise.all(starting);
     for (const pod of [laptop, ben]) {
-      await this.#createIdentity(pod);
+      await this.createIdentity(pod);
       await pod.addHost(await this.invitation(pod.person), '--yes');
     }
     await link(laptop, desktop);
@@ -149,7 +149,7 @@ export class World {
   }
 
   /** Status is not green until the recovery kit is confirmed. */
-  async #createIdentity(pod) {
+  async createIdentity(pod) {
     await run(pod, `init --name ${pod.person} --device-name ${pod.name} --kind laptop`);
     const { words, check_positions: positions } = await run(pod, 'recovery kit');
     const answers = positions.map((position) => `${position} ${words.split(' ')[position - 1]}\n`);

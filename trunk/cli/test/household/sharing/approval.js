@@ -1,0 +1,191 @@
+// What the owner has approved for one link or share, by the promises of docs/guide/sharing.md.
+// It performs no IO and uses no product code.
+
+import { posix } from 'node:path';
+
+/**
+ * @typedef {import('./tree.js').Entry} Entry
+ * @typedef {import('./tree.js').Tree} Tree
+ * @typedef {import('./tree.js').Version} Version
+ * @typedef {{ title: string, photos: Set<Entry> }} Album
+ * @typedef {{ follow?: boolean, snapshot?: boolean, include?: string[] }} Terms As the flags.
+ * @typedef {{ file: Entry, version: Version, isDue: boolean, path?: string }} Item
+ */
+
+export class Approval {
+  /** Whether the pod has cause to stop following, and to ask the owner. */
+  mayAsk = false;
+  #tree;
+  #terms;
+  /** @type {'open' | 'frozen' | 'stopped' | 'withdrawn'} */
+  #state = 'open';
+  /** @type {Item[]} The list that the owner saw, with the changes that were followed since. */
+  #items = [];
+  /** @type {Map<string, Entry>} Every marker that was ever approved, with its file. */
+  #approved = new Map();
+
+  /** @param {Tree} tree */
+  constructor(tree) {
+    this.#tree = tree;
+  }
+
+  /**
+   * The owner has seen the source as it is now. `isListed` says which of the files that an embed can
+   * mean were in that list.
+   * @param {Entry | Album} source @param {Terms} terms @param {(file: Entry) => boolean} isListed
+   */
+  approve(source, terms = {}, isListed = () => false) {
+    this.#terms = { include: [], ...terms };
+    [this.source, this.mayAsk, this.#state] = [source, false, 'open'];
+    this.#items = this.#isCollection ? this.#members() : [this.#item(source), ...this.#attachments(isListed)];
+    this.#record();
+    return this;
+  }
+
+  /** Takes a change of the tree or the album into account. */
+  follow() {
+    if (this.#state === 'stopped' || this.#state === 'withdrawn') return;
+    const watched = this.#isCollection ? (this.source.lineage ?? []) : this.#items.map(({ file }) => file);
+    this.mayAsk ||= watched.some(({ isDeleted, successors }) => isDeleted || successors.length > 0);
+    if (this.#state === 'frozen' || this.#terms.snapshot) return;
+    if (this.#isCollection) this.#items = this.#members();
+    else if (this.#terms.follow) this.#items = this.#items.flatMap((item) => this.#followed(item));
+    this.#record();
+  }
+
+  /** A device that knows the link's key was removed. */
+  freeze() {
+    if (this.#state === 'open') [this.#state, this.mayAsk] = ['frozen', true];
+  }
+
+  /** The share ends, and the members keep what they have. */
+  stop() {
+    this.#items = this.#shown().map((item) => ({ ...item, isDue: item.isDue && !this.mayAsk }));
+    this.#state = 'stopped';
+  }
+
+  withdraw() {
+    [this.#items, this.#state] = [[], 'withdrawn'];
+  }
+
+  get terms() {
+    return this.#terms;
+  }
+
+  get isFrozen() {
+    return this.#state === 'frozen';
+  }
+
+  get isStopped() {
+    return this.#state === 'stopped';
+  }
+
+  get isWithdrawn() {
+    return this.#state === 'withdrawn';
+  }
+
+  /** The markers that may have left at any time. */
+  approved() {
+    return [...this.#approved.keys()];
+  }
+
+  /** The markers that may be served once all pods are idle. One that asks may lag behind. */
+  allowed(isAsking = false) {
+    const isLagging = this.mayAsk && (isAsking || this.isStopped);
+    return isLagging ? this.retrievable() : this.#shown().flatMap(({ version }) => this.markersOf(version));
+  }
+
+  /** The markers that a later member may find: the approved versions of files that remain. */
+  retrievable() {
+    const files = new Set(this.#shown().map(({ file }) => file));
+    return this.approved().filter((marker) => files.has(this.#approved.get(marker)));
+  }
+
+  /** The items that must be served once all pods are idle. */
+  due() {
+    return this.#shown().filter(({ isDue }) => isDue);
+  }
+
+  /** The markers that leave with a version. @param {Version} version */
+  markersOf({ shown, hidden }) {
+    const chosen = hidden.filter(([kind]) => this.#terms.include.includes(kind));
+    return [shown, ...chosen.map(([, marker]) => marker)];
+  }
+
+  get #isCollection() {
+    return 'photos' in this.source || this.source.isDirectory;
+  }
+
+  /** The listed items, without those that the owner has taken back since. */
+  #shown() {
+    if (this.#state === 'stopped') return this.#items;
+    const members = this.#isCollection && new Map(this.#members().map((it) => [it.file, it]));
+    return this.#items.flatMap((item) => {
+      const { file, version } = item;
+      const optional = [{ ...item, isDue: false }];
+      if (this.#terms.snapshot) return this.#mayLeave(file) ? [item] : optional;
+      if (members) {
+        const now = members.get(file);
+        if (!now) return [];
+        return now.version === version && now.path === item.path ? [item] : optional;
+      }
+      if (this.#isGone(file) || this.#isGone(this.#items[0].file)) return [];
+      const isAtHome = (it) => this.#tree.reasonsToWithhold(it).some((why) => !this.#terms.include.includes(why));
+      if (!isAtHome(file) && !isAtHome(this.#items[0].file)) return [item];
+      if (this.#mayLeave(file) && this.#mayLeave(this.#items[0].file)) return optional;
+      return this.#terms.follow ? [] : optional;
+    });
+  }
+
+  /**
+   * A file that was deleted and created again looks exactly like an editor's save, so its successor
+   * may be served.
+   */
+  #followed(item) {
+    const { file } = item;
+    const [saved] = file.isDeleted ? file.successors : [];
+    if (saved) return this.#followed({ ...item, file: saved, isDue: false });
+    return [this.#mayLeave(file) ? { ...item, version: file.version } : item];
+  }
+
+  #members() {
+    const { source } = this;
+    if ('photos' in source) return [...source.photos].filter((it) => this.#mayLeave(it)).map((it) => this.#item(it));
+    const files = this.#tree.files.filter((file) => file.isWithin(source) && this.#mayLeave(file));
+    return files.map((file) => ({ ...this.#item(file), path: posix.relative(`/${source.path}`, `/${file.path}`) }));
+  }
+
+  #attachments(isListed) {
+    const { embeds } = this.source.version;
+    const chosen = embeds.filter((it) => !it.isCommented || this.#terms.include.includes('comments'));
+    return chosen.flatMap(({ name, isCommented }) => {
+      const { files, isCertain } = this.#tree.resolve(name);
+      const isDue = isCertain && !isCommented && this.#tree.isVault;
+      return files.filter((it) => this.#mayLeave(it) && (isDue || isListed(it))).map((it) => this.#item(it));
+    });
+  }
+
+  #item(file) {
+    return { file, version: file.version, isDue: true };
+  }
+
+  /** The owner chose the source and an album's photos, so directories above them may be private. */
+  #mayLeave(file) {
+    const { lineage = file.lineage } = this.source;
+    const reasons = this.#tree.reasonsToWithhold(file, lineage.filter(({ isDirectory }) => isDirectory));
+    return !file.isDeleted && reasons.every((reason) => this.#terms.include.includes(reason));
+  }
+
+  /** The pod does not learn that an ignored file was deleted. */
+  #isGone(file) {
+    return file.isDeleted && !this.#tree.ignored.has(file.name);
+  }
+
+  #record() {
+    for (const { file, version } of this.#items) {
+      for (const marker of this.markersOf(version)) {
+        if (!this.#approved.has(marker)) this.#approved.set(marker, file);
+      }
+    }
+  }
+}
