@@ -9,6 +9,9 @@ import { PROGRAM, TIMEOUT_MS } from '../../../console/test/pod.js';
 /** The exit code of a command that did only part of its work. */
 export const PARTIAL = 9;
 
+/** The exit code of a change that the host has not confirmed. */
+export const PENDING = 7;
+
 const TIMED_OUT = 'RZ-0107';
 
 /** Bounds the waits that a fault may keep from ending, such as one for a stopped host. */

@@ -3,14 +3,11 @@
 import { statusOf, visit } from '../../../sites/links/test/support.js';
 import { directory, readFolder } from './areas.js';
 import { verify } from './claims.js';
-import { attempt, run } from './commands.js';
+import { PENDING, attempt, run } from './commands.js';
 import { create } from './edits.js';
 import { heal } from './heal.js';
 
 const SHARED = 'keep';
-
-/** The exit code of a revocation that the host has not confirmed. */
-const PENDING = 7;
 
 /**
  * Shares a directory, adds a file to it on another computer, and revokes the link: with `wait`,

@@ -1,24 +1,24 @@
 // The step that shares a private directory with the space. It starts and ends with a healed
-// household.
+// household, and leaves no file behind.
 //
-// The directory has the name of the space's folder, so its copies land in that area, and the oracle
-// records their markers there from the start. The step deletes the originals before it heals, which
-// leaves each marker in one area. The copies must then survive whatever follows.
+// The directory has the name of the space's folder, which must not get its copies. They land in a
+// folder that no directory syncs, so the members read and change them through their pods.
 
 import { createHash } from 'node:crypto';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { until } from '../../../console/test/pod.js';
-import { SPACE, directory, readDirectory, readFolder } from './areas.js';
+import { SPACE, directory, readFolder } from './areas.js';
 import { verify } from './claims.js';
-import { attempt, run } from './commands.js';
-import { MARKERS_PER_TEXT, create, edit, newMarker, takeOut } from './edits.js';
+import { PENDING, attempt, run } from './commands.js';
+import { MARKERS_PER_TEXT, newMarker, takeOut } from './edits.js';
 import { heal, scanAndConfirm } from './heal.js';
 import { text } from './oracle.js';
+import { browseFolder } from './sharing/audience.js';
 
 /** @typedef {import('./world.js').World} World */
 
-const TARGET = 'Shared';
+const NAMESAKE = 'Shared';
 
 /** The private folder from which each person shares. */
 const SOURCES = { Ana: 'Documents', Ben: 'Letters' };
@@ -26,8 +26,10 @@ const SOURCES = { Ana: 'Documents', Ben: 'Letters' };
 /** The id in the name of a copy whose path a member's file has. */
 const CONFLICT_ID = /(?<=\(conflict original) \w+/;
 
-/** The shared directory, and the files that the space's folder must have. */
+/** The shared directory, and the files that its folder in the space must have. */
 class Scene {
+  /** The id of that folder. */
+  target;
   #world;
   #pod;
   #area;
@@ -35,18 +37,20 @@ class Scene {
   #parent;
   /** The markers of each original, by its path in the shared directory. */
   #originals = new Map();
-  /** The markers that must stay private. */
-  #secrets = [];
-  /** The private folder, as its owner left it. */
+  /** All markers that were written to the private folder. */
+  #written = [];
+  /** The private folder and the namesake, as their users left them. */
   #private;
-  #expected;
+  #namesake;
+  #expected = new Map();
+  /** The paths of the member's own files. */
+  #adopted = new Set();
 
   /** @param {World} world @param {any} pod */
   constructor(world, pod) {
     [this.#world, this.#pod, this.#area] = [world, pod, SOURCES[pod.person]];
     this.#parent = world.uniqueName('share');
-    this.#private = readFolder(pod, this.#area);
-    this.#expected = readFolder(pod, TARGET);
+    [this.#private, this.#namesake] = [this.#area, NAMESAKE].map((area) => readFolder(pod, area));
   }
 
   get root() {
@@ -56,8 +60,7 @@ class Scene {
   /** Creates an original, and returns its path in the space. */
   add() {
     const path = `keep/${this.#world.uniqueName('f')}.txt`;
-    const marker = () => newMarker(this.#world, this.#pod, TARGET, path);
-    this.#originals.set(path, Array.from({ length: MARKERS_PER_TEXT }, marker));
+    this.#originals.set(path, Array.from({ length: MARKERS_PER_TEXT }, () => this.#sharedMarker(path)));
     this.#expected.set(path, this.#write(this.#pathOf(path), this.#originals.get(path)));
     return path;
   }
@@ -65,33 +68,44 @@ class Scene {
   /** Creates a file that must stay private. @param {string} prefix Its path, without the name. */
   addSecret(prefix) {
     const path = `${this.#parent}/${prefix}${this.#world.uniqueName('f')}.txt`;
-    this.#secrets.push(newMarker(this.#world, this.#pod, this.#area, path));
-    this.#write(path, this.#secrets.slice(-1));
+    this.#write(path, [newMarker(this.#world, this.#pod, this.#area, path)]);
   }
 
   /** Replaces an original's last marker. @param {string} path @param {string} copy */
   edit(path, copy = path) {
     const markers = this.#originals.get(path);
-    markers.push(newMarker(this.#world, this.#pod, TARGET, path, markers.pop()));
+    markers.push(this.#sharedMarker(path, markers.pop()));
     this.#expected.set(copy, this.#write(this.#pathOf(path), markers, 'r+'));
   }
 
-  /** Deletes an original, but not its expected copy. Returns its markers. @param {string} path */
+  /** Deletes an original, but not its expected copy. @param {string} path */
   remove(path) {
     this.#private.delete(this.#pathOf(path));
-    return takeOut(this.#world, this.#pod, this.#area, this.#pathOf(path));
+    this.#world.oracle.retire(takeOut(this.#world, this.#pod, this.#area, this.#pathOf(path)));
   }
 
-  /** Expects a file of the space as it is, or is missing, on a disk. @param {any} pod @param {string} path */
-  expectAsOn(pod, path) {
-    const bytes = readFolder(pod, TARGET).get(path);
-    if (bytes) this.#expected.set(path, bytes);
-    else this.expectNo(path);
+  /** A member writes a file in the space. @param {any} member @param {string} path */
+  async put(member, path) {
+    const [place, bytes] = [this.#place(path), Buffer.from(`${member.role} wrote ${path}\n`)];
+    const base = this.#expected.has(path) ? (await member.ask('files.stat', place)).version : undefined;
+    await member.ask('files.put', { ...place, base, data: bytes.toString('base64') });
+    this.#expected.set(path, bytes);
+    this.#adopted.add(path);
+  }
+
+  /** A member deletes a file in the space. @param {any} member @param {string} path */
+  async decline(member, path) {
+    await member.ask('files.delete', this.#place(path));
+    this.expectNo(path);
   }
 
   /** @param {string} path */
   expectNo(path) {
     this.#expected.delete(path);
+  }
+
+  expectOnlyAdopted() {
+    this.#expected = new Map([...this.#expected].filter(([path]) => this.#adopted.has(path)));
   }
 
   /** Waits until the owner's computers have saved the originals. */
@@ -105,37 +119,47 @@ class Scene {
 
   /** The computer in charge may be either of the owner's, and reports before the other has synced. */
   async verifyActive() {
-    const [files, pods] = [readDirectory(this.root), this.#world.holdersOf(this.#area)];
-    const due = new Map([...files].filter(([path]) => this.#originals.has(path)));
-    const lacking = await Promise.all(pods.map((it) => unstored(it, { space: SPACE, folder: TARGET }, due)));
+    const pods = this.#world.holdersOf(this.#area);
+    const lacking = await Promise.all(pods.map((it) => unstored(it, this.#place(), this.#expected)));
     await verify(this.#world, 'active', { lacking });
   }
 
-  /** Checks the space's folder and the private one, on every disk. */
+  /** Checks the copies on every pod, and the private folder and the namesake on every disk. */
   async verifyFolders() {
-    const pods = this.#world.holdersOf(TARGET);
     await this.save();
-    for (const pod of pods) {
+    for (const pod of this.#world.holdersOf(NAMESAKE)) {
       const served = async () => {
-        await scanAndConfirm(pods);
-        return new Map([...readFolder(pod, TARGET)].map(([path, bytes]) => [path.replace(CONFLICT_ID, ''), bytes]));
+        const { files } = await browseFolder(pod, this.target);
+        return new Map([...files].map(([path, bytes]) => [path.replace(CONFLICT_ID, ''), bytes]));
       };
       await verify(this.#world, 'shared', { expected: () => this.#expected, served });
     }
-    for (const pod of this.#world.holdersOf(this.#area)) {
-      await verify(this.#world, 'original', { pod, area: this.#area, tree: this.#private });
+    for (const [area, tree] of [[this.#area, this.#private], [NAMESAKE, this.#namesake]]) {
+      for (const pod of this.#world.holdersOf(area)) await verify(this.#world, 'original', { pod, area, tree });
     }
   }
 
-  /** Deletes the originals and the secrets. */
-  clear() {
+  /** Deletes the originals, the secrets and the member's files. @param {any} member */
+  async clear(member) {
     rmSync(directory(this.#pod, this.#area, this.#parent), { recursive: true });
-    this.#world.oracle.retire(this.#secrets);
+    this.#world.oracle.retire(this.#written);
+    for (const path of this.#adopted) await this.decline(member, path);
+  }
+
+  /** @param {string} path @param {string} [replaces] */
+  #sharedMarker(path, replaces) {
+    const readers = this.#world.holdersOf(NAMESAKE).map(({ person }) => person);
+    return this.#world.oracle.write({ area: this.#area, path, device: this.#pod.role, readers, replaces });
+  }
+
+  /** @param {string} [path] */
+  #place(path) {
+    return { space: SPACE, folder: this.target, path };
   }
 
   /** @param {string} path */
   #pathOf(path) {
-    return `${this.#parent}/${TARGET}/${path}`;
+    return `${this.#parent}/${NAMESAKE}/${path}`;
   }
 
   /** @param {string} path In the private folder. @param {string[]} markers */
@@ -144,6 +168,7 @@ class Scene {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, bytes, { flag });
     this.#private.set(path, bytes);
+    this.#written.push(...markers);
     return bytes;
   }
 }
@@ -163,39 +188,39 @@ async function unstored(pod, folder, files) {
 }
 
 /**
- * Shares a directory, changes the copies as a member and then the originals, and stops sharing.
- * With `wait`, the host is stopped while the originals change.
+ * Shares a directory, changes the copies as a member and then the originals, stops sharing, and
+ * withdraws the copies. With `wait`, the host is stopped while the originals change.
  * @param {World} world
  * @param {{ pod: any, wait: number }} subject
  */
 export async function shareWithSpace(world, { pod, wait }) {
-  if (!pod.areas.includes(TARGET)) return undefined;
+  if (!pod.areas.includes(NAMESAKE)) return undefined;
   await heal(world);
-  const others = world.holdersOf(TARGET).filter((it) => it !== pod);
+  const others = world.holdersOf(NAMESAKE).filter((it) => it !== pod);
   const member = others.find(({ person }) => person !== pod.person) ?? others[0];
   const scene = new Scene(world, pod);
   pod.shareCount = (pod.shareCount ?? 0) + 1;
   const [edited, deleted, contested, unwanted] = Array.from({ length: 4 }, () => scene.add());
-  for (const prefix of ['', `${TARGET} too/`, `${TARGET}/.`]) scene.addSecret(prefix);
+  for (const prefix of ['', `${NAMESAKE} too/`, `${NAMESAKE}/.`]) scene.addSecret(prefix);
   await scene.save();
 
-  const { id } = await run(pod, 'space share', SPACE, scene.root);
-  const listed = async () => (await attempt(pod, 'space shares')).data.shares.find((it) => it.id === id);
+  const { id, source } = await run(pod, 'space share', SPACE, scene.root);
+  scene.target = source.target;
+  const listed = async () => (await pod.ask('share.list')).shares.find((it) => it.id === id);
   await until('the share is active', async () => (await listed()).state === 'active');
   await scene.verifyActive();
   await scene.verifyFolders();
 
-  await edit(world, member, TARGET, contested, 0);
-  world.oracle.retire(takeOut(world, member, TARGET, unwanted));
-  const added = await create(world, member, TARGET, 'keep');
-  for (const path of [contested, unwanted, added]) scene.expectAsOn(member, path);
+  await scene.put(member, contested);
+  await scene.put(member, `keep/${world.uniqueName('f')}.txt`);
+  await scene.decline(member, unwanted);
   await scene.verifyFolders();
 
   if (wait) await world.stop(world.pods.host);
   const late = scene.add();
   scene.edit(edited);
   scene.edit(contested, contested.replace('.txt', ' (conflict original).txt'));
-  world.oracle.retire(scene.remove(deleted));
+  scene.remove(deleted);
   scene.expectNo(deleted);
   await scanAndConfirm([pod]);
   await world.start(world.pods.host);
@@ -203,9 +228,14 @@ export async function shareWithSpace(world, { pod, wait }) {
 
   await run(pod, 'space unshare', id);
   scene.remove(late);
-  scene.addSecret(`${TARGET}/keep/`);
+  scene.addSecret(`${NAMESAKE}/keep/`);
   await scene.verifyFolders();
-  scene.clear();
+
+  const { code, report } = await attempt(pod, 'space unshare --withdraw', id);
+  if (code !== 0 && code !== PENDING) throw new Error(report);
+  scene.expectOnlyAdopted();
+  await scene.verifyFolders();
+  await scene.clear(member);
   await heal(world);
   return `with ${member.role}`;
 }

@@ -8,9 +8,19 @@ import { posix } from 'node:path';
  * @typedef {import('./tree.js').Tree} Tree
  * @typedef {import('./tree.js').Version} Version
  * @typedef {{ title: string, photos: Set<Entry> }} Album
- * @typedef {{ follow?: boolean, snapshot?: boolean, include?: string[] }} Terms As the flags.
- * @typedef {{ file: Entry, version: Version, isDue: boolean, path?: string }} Item
+ * @typedef {{ file: Entry, version: Version, isDue: boolean, mayLag?: boolean, path?: string }} Item
  */
+
+/**
+ * @typedef {object} Terms The first three are the command's flags.
+ * @property {boolean} [follow]
+ * @property {boolean} [snapshot]
+ * @property {string[]} [include]
+ * @property {boolean} [lacksNotes] A share of files does not update the notes of a vault.
+ */
+
+/** Any approved version of it may be served, or none. @param {Item} item */
+const lagging = (item) => ({ ...item, isDue: false, mayLag: true });
 
 export class Approval {
   /** Whether the pod has cause to stop following, and to ask the owner. */
@@ -60,7 +70,7 @@ export class Approval {
 
   /** The share ends, and the members keep what they have. */
   stop() {
-    this.#items = this.#shown().map((item) => ({ ...item, isDue: item.isDue && !this.mayAsk }));
+    this.#items = this.#shown().map((item) => (this.mayAsk ? lagging(item) : item));
     this.#state = 'stopped';
   }
 
@@ -91,14 +101,13 @@ export class Approval {
 
   /** The markers that may be served once all pods are idle. One that asks may lag behind. */
   allowed(isAsking = false) {
-    const isLagging = this.mayAsk && (isAsking || this.isStopped);
-    return isLagging ? this.retrievable() : this.#shown().flatMap(({ version }) => this.markersOf(version));
+    return this.#shown().flatMap(({ file, version, mayLag }) =>
+      (mayLag || (this.mayAsk && isAsking) ? this.#everApproved(file) : this.markersOf(version)));
   }
 
   /** The markers that a later member may find: the approved versions of files that remain. */
   retrievable() {
-    const files = new Set(this.#shown().map(({ file }) => file));
-    return this.approved().filter((marker) => files.has(this.#approved.get(marker)));
+    return this.#shown().flatMap(({ file }) => this.#everApproved(file));
   }
 
   /** The items that must be served once all pods are idle. */
@@ -116,9 +125,18 @@ export class Approval {
     return 'photos' in this.source || this.source.isDirectory;
   }
 
-  /** The listed items, without those that the owner has taken back since. */
+  #everApproved(file) {
+    return this.approved().filter((marker) => this.#approved.get(marker) === file);
+  }
+
   #shown() {
     if (this.#state === 'stopped') return this.#items;
+    const isLeftOut = ({ extension }) => this.#terms.lacksNotes && this.#tree.isVault && extension === '.md';
+    return this.#remaining().map((item) => (isLeftOut(item.file) ? lagging(item) : item));
+  }
+
+  /** The listed items, without those that the owner has taken back since. */
+  #remaining() {
     const members = this.#isCollection && new Map(this.#members().map((it) => [it.file, it]));
     return this.#items.flatMap((item) => {
       const { file, version } = item;

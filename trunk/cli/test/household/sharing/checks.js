@@ -26,7 +26,8 @@ const inSpace = (world, kind) => sharesOf(world).flatMap(({ approval }) => appro
  */
 export async function look(world, isFresh = false) {
   const places = [];
-  for (const link of world.pods.host.isUp ? linksOf(world).filter(isOpen) : []) {
+  if (!world.pods.host.isUp) return places;
+  for (const link of linksOf(world).filter(isOpen)) {
     const download = await visitLink(link.url, isFresh).catch((error) => error);
     places.push({ name: `the link to ${link.title}`, outlets: [link], download });
   }

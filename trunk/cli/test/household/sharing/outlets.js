@@ -7,7 +7,7 @@ import { attempt, run } from '../commands.js';
 import { isHostConnected } from '../status.js';
 import { Approval } from './approval.js';
 import { visitLink } from './audience.js';
-import { FOLDER, catchUp, pathOn } from './disk.js';
+import { catchUp, pathOn } from './disk.js';
 
 /** @typedef {import('./world.js').SharingWorld} World */
 /** @typedef {import('./world.js').Outlet} Outlet */
@@ -35,7 +35,7 @@ export async function prepare(world, pod, { id, url } = {}) {
 }
 
 const linksOn = async (pod) => (await pod.ask('link.list')).links;
-const sharesOn = async (pod) => (await attempt(pod, 'space shares')).data.shares;
+const sharesOn = async (pod) => (await pod.ask('share.list')).shares;
 
 /** @param {World} world @param {any} pod */
 export async function createLink(world, pod, source, terms = {}) {
@@ -88,23 +88,17 @@ export async function createShare(world, pod, source, { include = [] } = {}) {
   const earlier = world.outlets.filter((it) => it.target && isOpen(it));
   await prepare(world, pod, earlier.at(-1));
   await untilOk(`${pod.role} has the space`, () => pod.ask('files.folders', { space: SPACE }));
-  const isListed = source.extension === '.md' ? await previewOf(pod, source, include) : undefined;
   const { id, source: { target } } = await run(pod, 'space share', SPACE, pathOn(pod, source), ...flagsOf({ include }));
   let outlet = world.outlets.find((it) => it.id === id);
   if (!outlet) world.outlets.push((outlet = { id, target, approval: new Approval(world.tree) }));
   outlet.title = titleOf(source);
-  outlet.approval.approve(source, { follow: true, include }, isListed);
+  outlet.approval.approve(source, { follow: true, include, lacksNotes: true });
   const replaceable = earlier.filter((it) => it !== outlet && it.approval.source.heirs.includes(source));
   const shares = replaceable.length > 0 ? await sharesOn(pod) : [];
   for (const { id: old, approval } of replaceable) {
     if (!shares.some((it) => it.id === old && !it.stopped)) approval.stop();
   }
   return titleOf(source);
-}
-
-async function previewOf(pod, { path }, include) {
-  const { files } = await pod.ask('files.outgoing', { source: { kind: 'path', folder: FOLDER, path }, include });
-  return (file) => files.some((it) => it.source_path === file.path);
 }
 
 /** The ids of the links and shares that wait for Ana's answer. @param {World} world */

@@ -5,15 +5,12 @@ import { join } from 'node:path';
 import { settled } from '../../../../../sdk/js/test/support/barrier.js';
 import { statusOf } from '../../../../sites/links/test/support.js';
 import { verify } from '../claims.js';
-import { attempt, run } from '../commands.js';
+import { PENDING, attempt, run } from '../commands.js';
 import { collect } from './changes.js';
 import { settle } from './checks.js';
 import { createLink, createShare, isOpen, prepare, updateLink } from './outlets.js';
 
 /** @typedef {import('./world.js').SharingWorld} World */
-
-/** The exit code of a revocation that the host has not confirmed. */
-const PENDING = 7;
 
 const SOURCES = {
   any: () => true,
@@ -47,14 +44,18 @@ export async function link(world, { pod, source: kind = 'any', path = 0, follow,
 /** @param {World} world */
 export function share(world, { pod, source: kind = 'any', path, include }) {
   const source = chooseSource(world, kind, path);
-  return source && createShare(world, pod, source, { include: includeOf(include) });
+  if (!source || isVaultNote(world, source)) return undefined;
+  return createShare(world, pod, source, { include: includeOf(include) });
 }
+
+/** Only the console shares these with a space. */
+const isVaultNote = ({ tree }, entry) => tree.isVault && SOURCES.note(entry);
 
 /** Updates a link, or shares a path again. It prefers one that may have a question. @param {World} world */
 export function update(world, { pod, which = 0 }) {
   const heirsOf = ({ approval: { source } }) => source.heirs?.filter(({ isDeleted }) => !isDeleted) ?? [];
   const isFit = (it) => isOpen(it) && (it.approval.source.photos || heirsOf(it).length > 0) &&
-    heirsOf(it).every((entry) => isPlain(world, entry));
+    heirsOf(it).every((entry) => isPlain(world, entry) && (it.url || !isVaultNote(world, entry)));
   const outlet = chooseOutlet(world, which, (it) => isFit(it) && it.approval.mayAsk) ?? chooseOutlet(world, which, isFit);
   if (!outlet) return undefined;
   if (outlet.url) return updateLink(world, pod, outlet);
