@@ -221,6 +221,9 @@ pub struct PutRequest {
     /// Create a directory instead of a file.
     #[serde(default)]
     pub directory: bool,
+    /// Store a photo or video without its location, or fail if that cannot be removed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub without_location: bool,
     /// The modification time. Defaults to now.
     #[serde(default)]
     pub mtime_ms: Option<i64>,

@@ -762,6 +762,12 @@ with_folder_rows! {
     /// Lists the files that a link or share of a source would publish, and those that it withholds.
     FilesOutgoing = "files.outgoing": outgoing::OutgoingRequest => outgoing::OutgoingAnswer
         { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Copies files of such a list into a space, as files or as attachments.
+    FilesCopy = "files.copy": outgoing::CopyRequest => outgoing::CopyAnswer
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Deletes copies from a space, and from its trash.
+    FilesWithdraw = "files.withdraw": outgoing::WithdrawRequest => outgoing::WithdrawAnswer
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
     /// Searches the text of PDF, office and text files.
     FilesSearch = "files.search": file_search::FileSearchRequest => file_search::FileSearchAnswer
         { apps: Handler, space: Named, lens: No, console: Yes, audit: No };

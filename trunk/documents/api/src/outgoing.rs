@@ -1,5 +1,6 @@
 //! What leaves through a link, a share or a copy into a space.
 
+use crate::files::{Entry, FolderInfo};
 use crate::link::LinkSource;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -88,4 +89,99 @@ pub struct WithheldFile {
     /// The choice that would include it, if there is one.
     #[serde(default)]
     pub include: Option<Include>,
+}
+
+/// Copies files of a list to another place, without what the list's choices remove. Copying a file
+/// again adds nothing. The request's `space` is that of the source.
+#[derive(Clone, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct CopyRequest {
+    /// What the owner has chosen.
+    pub source: LinkSource,
+    /// What to include that is withheld by default.
+    #[serde(default)]
+    pub include: Vec<Include>,
+    /// The digest from `files.outgoing`. The request fails if the list has changed since.
+    #[serde(default)]
+    pub digest: Option<String>,
+    /// The name or id of the space that gets the copies. Without it, they are private.
+    #[serde(default)]
+    pub to_space: Option<String>,
+    /// The folder there that gets them. Without it, they are stored as attachments.
+    #[serde(default)]
+    pub to_folder: Option<String>,
+    /// Create a folder that merges with no other. It is named `to_folder`, with a number if that
+    /// name is taken. Pass its id in further requests.
+    #[serde(default)]
+    pub new_folder: bool,
+    /// The files to copy.
+    pub items: Vec<CopyItem>,
+}
+
+/// A file of a list, named by `path` or by `sha256`.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct CopyItem {
+    /// Its path in the list.
+    #[serde(default)]
+    pub path: Option<String>,
+    /// The hash of its version in a folder.
+    #[serde(default)]
+    pub sha256: Option<String>,
+    /// Its path in `to_folder`, which defaults to that in the list. It gets a number if another
+    /// file has that path.
+    #[serde(default)]
+    pub to: Option<String>,
+    /// Return a note's cleaned Markdown in `text`, and store nothing.
+    #[serde(default)]
+    pub as_text: bool,
+}
+
+/// The result of a copy.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct CopyAnswer {
+    /// One for each item, in order.
+    pub copies: Vec<Copied>,
+    /// The folder that `new_folder` has created.
+    #[serde(default)]
+    pub folder: Option<FolderInfo>,
+}
+
+/// A copy, or why there is none.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct Copied {
+    /// Its version, if it is a file.
+    #[serde(default)]
+    pub entry: Option<Entry>,
+    /// The value to write into a document, if it is an attachment.
+    #[serde(default)]
+    pub reference: Option<serde_json::Value>,
+    /// Its size.
+    pub bytes: u64,
+    /// Its SHA-256, which differs from the original's if anything was removed.
+    pub sha256: String,
+    /// Whether anything was removed.
+    #[serde(default)]
+    pub is_cleaned: bool,
+    /// The Markdown, if the item has `as_text`.
+    #[serde(default)]
+    pub text: Option<String>,
+    /// Why it stays behind, as a phrase for people: the list lacks it, or it cannot be cleaned.
+    #[serde(default)]
+    pub refused: Option<String>,
+}
+
+/// Deletes copies from a space's folder, so that its trash does not hold them.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct WithdrawRequest {
+    /// The folder.
+    pub folder: String,
+    /// A version of each file. The files' earlier versions and thumbnails are deleted too.
+    pub versions: Vec<String>,
+}
+
+/// The result of a withdrawal.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct WithdrawAnswer {
+    /// The paths that only moved to the trash, because another member wrote one of their versions
+    /// and the caller does not own the space.
+    pub trashed: Vec<String>,
 }

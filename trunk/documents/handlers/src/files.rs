@@ -16,6 +16,7 @@ mod packs;
 mod protected;
 pub(crate) mod restore;
 mod versions;
+pub(crate) mod withdraw;
 mod writer;
 
 pub use attachment::read_attachment;
@@ -29,7 +30,7 @@ pub use folders::{
 };
 pub use lifecycle::{FolderChange, change_folder, is_unchanged_since};
 pub(crate) use notes::check_bindable;
-pub use notes::check_vault;
+pub use notes::{check_only_holder, check_vault};
 pub use rhizome_files::{APP, BlobRef, ExpiredVersion};
 pub use versions::{Rejected, Stored, Versions};
 pub use writer::{Writer, check_direct_write, device_name};

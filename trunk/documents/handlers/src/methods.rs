@@ -84,6 +84,8 @@ handlers! {
     FilesTrash => files::browse::trash;
     FilesRead => files::content::read;
     FilesOutgoing => crate::outgoing::preview;
+    FilesCopy => crate::outgoing::copy::copy;
+    FilesWithdraw => files::withdraw::withdraw;
     FilesUpload => files::content::upload;
     FilesPut => files::edit::put;
     FilesMove => files::edit::rename;

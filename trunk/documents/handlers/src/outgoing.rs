@@ -10,6 +10,7 @@
 
 mod albums;
 mod catalog;
+pub(crate) mod copy;
 mod documents;
 mod item;
 mod notes;
@@ -17,9 +18,11 @@ mod reader;
 mod source;
 
 pub use catalog::Catalog;
+pub use documents::DETAILS;
 pub use item::{Contents, Item, Origin};
 pub use reader::{Cleaning, Reader, Refusal, clean};
 pub use rhizome_publish::policy::IgnoreRules;
+pub use rhizome_publish::text::hidden;
 pub use rhizome_publish::{Anchor, Followed, Include, Withheld};
 pub use source::{Approval, anchor, approve, follow, source_at};
 

@@ -239,6 +239,12 @@ impl Entry {
         self.devices_of(&person.devices)
     }
 
+    /// Whether one of the identity's devices has registered this space device.
+    #[must_use]
+    pub fn has_device(&self, device: &DeviceId) -> bool {
+        self.devices.contains_key(&device.to_string())
+    }
+
     /// The space devices that belong to these devices of the identity.
     #[must_use]
     pub fn devices_of(&self, holders: &std::collections::BTreeSet<DeviceId>) -> Vec<DeviceId> {

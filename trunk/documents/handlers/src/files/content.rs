@@ -39,10 +39,21 @@ pub(crate) struct Blocks<'a> {
 }
 
 /// Encrypted contents that do not replicate until they are pinned.
-pub(super) struct Sealed {
-    pub(super) content: BlobRef,
-    pub(super) sha256: Digest,
-    pub(super) set: PinSet,
+pub(crate) struct Sealed {
+    pub(crate) content: BlobRef,
+    pub(crate) sha256: Digest,
+    pub(crate) set: PinSet,
+}
+
+/// Contents that are encrypted as they arrive.
+pub(crate) struct Sealing<'a> {
+    store: &'a Blocks<'a>,
+    secret: EpochSecret,
+    builder: Builder,
+    hash: Sha256,
+    cids: BTreeSet<Cid>,
+    /// Those that are not stored yet.
+    blocks: Vec<Block>,
 }
 
 pub(crate) async fn read(
@@ -162,61 +173,43 @@ impl<'a> Blocks<'a> {
         mut chunks: Option<Chunks>,
         data: &str,
     ) -> Result<Sealed, ApiError> {
-        let (tail, secret) = (decode(data)?, self.secret().await?);
-        let (mut builder, mut hash) = (Builder::default(), Sha256::new());
-        let (mut cids, mut blocks) = (BTreeSet::new(), Vec::new());
-        let mut seal = |plain: &[u8], blocks: &mut Vec<Block>| {
-            let sealed = seal_block_uncompressed(&secret, plain);
-            let link = sealed.link();
-            if cids.insert(link.cid) {
-                blocks.push(Block { cid: link.cid, bytes: sealed.bytes });
-            }
-            link
-        };
+        let (tail, mut sealing) = (decode(data)?, self.sealing().await?);
         for token in parts {
             let (cid, part) = self.part(token).await?;
-            self.replica.blocking(|| {
-                hash.update(&part);
-                builder.push(&part, &mut |plain| seal(plain, &mut blocks));
-            });
-            blocks.retain(|block: &Block| block.cid != cid);
-            if !blocks.is_empty() {
-                self.platform.keep(self.replica, std::mem::take(&mut blocks)).await?;
-            }
+            sealing.push(&part).await?;
+            sealing.blocks.retain(|block| block.cid != cid);
         }
         while let Some(next) = &mut chunks {
             let chunk = self.replica.blocking(next)?;
             if chunk.is_empty() {
                 break;
             }
-            if !blocks.is_empty() {
-                self.platform.keep(self.replica, std::mem::take(&mut blocks)).await?;
-            }
-            self.replica.blocking(|| {
-                hash.update(&chunk);
-                builder.push(&chunk, &mut |plain| seal(plain, &mut blocks));
-            });
+            sealing.push(&chunk).await?;
         }
-        hash.update(&tail);
-        builder.push(&tail, &mut |plain| seal(plain, &mut blocks));
-        let TreeRef { link, bytes, depth } = builder.finish(&mut |plain| seal(plain, &mut blocks));
-        let media_type = "application/octet-stream".to_owned();
-        Ok(Sealed {
-            content: BlobRef {
-                link: link.cid,
-                key: link.key,
-                bytes,
-                depth,
-                media_type,
-                name: None,
-            },
-            sha256: Digest(hash.finalize().into()),
-            set: PinSet::files(cids.into_iter().collect(), blocks),
+        sealing.add(&tail);
+        Ok(sealing.finish(PinSet::files))
+    }
+
+    /// Begins to encrypt new contents.
+    pub(crate) async fn sealing(&self) -> Result<Sealing<'_>, ApiError> {
+        let (secret, builder, hash) = (self.secret().await?, Builder::default(), Sha256::new());
+        Ok(Sealing {
+            store: self,
+            secret,
+            builder,
+            hash,
+            cids: BTreeSet::new(),
+            blocks: Vec::new(),
         })
     }
 
+    /// Stores the last blocks of sealed contents on this device only, so that they can be read.
+    pub(crate) async fn keep(&self, set: PinSet) -> Result<(), ApiError> {
+        self.platform.keep(self.replica, set.blocks).await
+    }
+
     /// Makes sealed contents durable, and offers them to the other devices.
-    pub(super) async fn pin(&self, set: PinSet) -> Result<(), ApiError> {
+    pub(crate) async fn pin(&self, set: PinSet) -> Result<(), ApiError> {
         self.platform.pin(self.replica, set).await
     }
 
@@ -253,6 +246,52 @@ impl<'a> Blocks<'a> {
             ApiError::new(Problem::FILE_UNAVAILABLE, message).hint("rhizome status")
         })
     }
+}
+
+impl Sealing<'_> {
+    /// Stores the blocks of the earlier bytes, and encrypts these.
+    pub(crate) async fn push(&mut self, bytes: &[u8]) -> Result<(), ApiError> {
+        let Blocks { platform, replica } = self.store;
+        if !self.blocks.is_empty() {
+            platform.keep(*replica, std::mem::take(&mut self.blocks)).await?;
+        }
+        replica.blocking(|| self.add(bytes));
+        Ok(())
+    }
+
+    /// `new_set` is [`PinSet::files`] or [`PinSet::attachment`].
+    pub(crate) fn finish(self, new_set: fn(Vec<Cid>, Vec<Block>) -> PinSet) -> Sealed {
+        let Self { secret, builder, hash, mut cids, mut blocks, .. } = self;
+        let TreeRef { link: Link { cid: link, key }, bytes, depth } =
+            builder.finish(&mut |plain| seal_once(&secret, plain, &mut cids, &mut blocks));
+        let media_type = "application/octet-stream".to_owned();
+        Sealed {
+            content: BlobRef { link, key, bytes, depth, media_type, name: None },
+            sha256: Digest(hash.finalize().into()),
+            set: new_set(cids.into_iter().collect(), blocks),
+        }
+    }
+
+    fn add(&mut self, bytes: &[u8]) {
+        let Self { secret, builder, hash, cids, blocks, .. } = self;
+        hash.update(bytes);
+        builder.push(bytes, &mut |plain| seal_once(secret, plain, cids, blocks));
+    }
+}
+
+/// Encrypts a block, and adds it to `blocks` unless `cids` has it.
+fn seal_once(
+    secret: &EpochSecret,
+    plain: &[u8],
+    cids: &mut BTreeSet<Cid>,
+    blocks: &mut Vec<Block>,
+) -> Link {
+    let sealed = seal_block_uncompressed(secret, plain);
+    let link = sealed.link();
+    if cids.insert(link.cid) {
+        blocks.push(Block { cid: link.cid, bytes: sealed.bytes });
+    }
+    link
 }
 
 fn decode(data: &str) -> Result<Vec<u8>, ApiError> {

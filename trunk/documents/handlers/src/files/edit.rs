@@ -3,12 +3,16 @@
 
 use super::content::{Blocks, Chunks, Sealed};
 use super::folders::{Use, check_changeable, open};
-use super::{Writer, device_name, entry, invalid, no_such_path, note_change, parse_path};
+use super::{Versions, Writer, device_name, entry, invalid, no_such_path, note_change, parse_path};
+use crate::outgoing::copy::without_location;
 use crate::write::Wait;
 use crate::{Context, Platform};
 use rhizome_api::files::{Changed, DeleteRequest, Entry, MoveRequest, PutRequest};
 use rhizome_api::{ApiError, Durability, Problem};
 use rhizome_files::{Digest, FileId, Kind, RelPath, UNTIL_MAX, Version, VersionId};
+
+/// So many moves fit into one batch of a [`Writer`], even with the longest paths.
+const ONE_BATCH_VERSIONS_MAX: usize = 80;
 
 /// This device, at the time of one request.
 pub(super) struct Author<'a> {
@@ -80,7 +84,11 @@ pub async fn put_chunks(
     let blocks = Blocks::of(context, replica)?;
     let mut sealed = None;
     if has_contents {
-        sealed = Some(blocks.seal(&request.parts, chunks, &request.data).await?);
+        let mut contents = blocks.seal(&request.parts, chunks, &request.data).await?;
+        if request.without_location {
+            contents = Box::pin(without_location(context, &blocks, &path, contents)).await?;
+        }
+        sealed = Some(contents);
     }
 
     let author = Author::of(replica).await?;
@@ -114,6 +122,40 @@ pub async fn put_chunks(
     }
     writer.push(std::slice::from_ref(&version), &version.parents).await?;
     writer.finish(wait).await.map(|()| entry(&version))
+}
+
+/// Adds a file without replacing one. If other contents have the path, the name gets a number.
+pub(crate) async fn add_beside(
+    blocks: &Blocks<'_>,
+    versions: Versions<'_>,
+    wanted: &str,
+    sealed: Sealed,
+    mtime_ms: Option<i64>,
+) -> Result<Entry, ApiError> {
+    let author = Author::of(versions.replica()).await?;
+    let mut version = author.create(parse_path(wanted)?);
+    versions.check_ancestors(&version.path)?;
+    (version.size, version.sha256) = (sealed.content.bytes, sealed.sha256);
+    version.mtime_ms = mtime_ms.unwrap_or(version.mtime_ms);
+    let dot = wanted.rfind('.').filter(|at| !wanted[*at..].contains('/'));
+    let (stem, extension) = wanted.split_at(dot.unwrap_or(wanted.len()));
+    for number in 2_u64.. {
+        let current = versions.live_at(&version.path, None)?;
+        if let Some(same) = current.iter().find(|it| it.has_same_contents(&version)) {
+            return Ok(entry(same));
+        }
+        if current.is_empty() && !versions.has_children(&version.path, None)? {
+            break;
+        }
+        version.path = parse_path(&format!("{stem} {number}{extension}"))?;
+    }
+    if version.size > 0 {
+        blocks.pin(sealed.set).await?;
+        version.content = Some(sealed.content);
+    }
+    let mut writer = Writer::new(versions, author.now_ms);
+    writer.push(std::slice::from_ref(&version), &[]).await?;
+    writer.finish(Wait::of(None, None)).await.map(|()| entry(&version))
 }
 
 /// Copies a version to a free path of its folder. The copy shares the stored contents.
@@ -224,11 +266,23 @@ pub async fn rename(context: &dyn Context, request: MoveRequest) -> Result<Chang
     }
     let author = Author::of(replica).await?;
     let (mut writer, mut changed) = (Writer::new(versions, author.now_ms), Changed::default());
+    let mut vacated = Vec::new();
     for (source, target) in sources.iter().zip(targets) {
         note_change(&mut changed, &target);
-        // A directory that exists at the target already needs no second version.
-        let moved = at_path(&existing, &target).is_empty().then(|| author.child(source, target));
-        writer.push(moved.as_slice(), &[source.id]).await?;
+        // A directory that merges into another ends: its links must not publish the other's files.
+        let is_merged = is_directory(&existing, &target);
+        let mut added = Vec::from_iter((!is_merged).then(|| author.child(source, target)));
+        // Between two batches, a pod would save a directory that has files and no version.
+        if source.kind == Kind::Directory && sources.len() > ONE_BATCH_VERSIONS_MAX {
+            let (kind, private) = (source.kind, source.private);
+            let rest = Version { kind, private, ..author.create(source.path.clone()) };
+            vacated.push(rest.id);
+            added.push(rest);
+        }
+        writer.push(&added, &[source.id]).await?;
+    }
+    for id in vacated.into_iter().rev() {
+        writer.push(&[], &[id]).await?;
     }
     writer.finish(Wait::of(None, None)).await.map(|()| changed)
 }
@@ -277,13 +331,16 @@ pub(super) fn at_path<'v>(sorted: &'v [Version], path: &RelPath) -> &'v [Version
 fn collides(sorted: &[Version], path: &RelPath, kind: Kind) -> bool {
     let has_file =
         |path: &RelPath| at_path(sorted, path).iter().any(|it| it.kind != Kind::Directory);
-    let prefix = format!("{path}/");
-    let next = sorted.get(sorted.partition_point(|version| version.path.as_str() < &*prefix));
-    let is_directory =
-        !at_path(sorted, path).is_empty() || next.is_some_and(|it| it.path.starts_with(path));
     has_file(path)
         || path.ancestors().any(|ancestor| has_file(&ancestor))
-        || (kind != Kind::Directory && is_directory)
+        || (kind != Kind::Directory && is_directory(sorted, path))
+}
+
+/// Whether one of these versions, which are sorted by path, is at or below `path`.
+fn is_directory(sorted: &[Version], path: &RelPath) -> bool {
+    let prefix = format!("{path}/");
+    let next = sorted.get(sorted.partition_point(|version| version.path.as_str() < &*prefix));
+    !at_path(sorted, path).is_empty() || next.is_some_and(|it| it.path.starts_with(path))
 }
 
 fn taken(path: &RelPath) -> ApiError {

@@ -15,7 +15,7 @@ use rhizome_request::walk::Walk;
 
 /// What a request does with a folder.
 #[derive(Clone, Copy)]
-pub(super) enum Use {
+pub(crate) enum Use {
     Read,
     Write,
 }
@@ -159,9 +159,26 @@ pub(crate) async fn create(
     Ok(folder_info(&folder))
 }
 
+/// Creates a folder with a free name and a random id, which no other device can derive.
+pub(crate) async fn create_distinct(
+    replica: &dyn Platform,
+    name: &str,
+) -> Result<FolderInfo, ApiError> {
+    let (wanted, existing, entropy) =
+        (folder_name(name)?, folders(replica)?, replica.tick().entropy);
+    let random = FolderId(std::array::from_fn(|at| entropy[at])).to_string();
+    let (mut folder, mut number) = (Folder::new(wanted.with_suffix(&random[..16])), 1_u32);
+    folder.name = wanted.clone();
+    while existing.iter().any(|it| it.name == folder.name) {
+        number += 1;
+        folder.name = wanted.with_suffix(&number.to_string());
+    }
+    save_folder(replica, &folder).await.map(|()| folder_info(&folder))
+}
+
 /// The versions of the folder that a request names. An app without a grant cannot tell whether
 /// the folder exists.
-pub(super) fn open<'a>(
+pub(crate) fn open<'a>(
     context: &dyn Context,
     replica: &'a dyn Platform,
     name_or_id: &str,
