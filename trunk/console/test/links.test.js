@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { readDirectory } from '../../cli/test/household/areas.js';
@@ -25,20 +25,30 @@ const TRIP = {
   'Scans/ticket.pdf': pdf('Seat 12'),
   'Scans/scan.bin': randomBytes(1_100_000),
 };
+const HIDDEN = {
+  'Notes/Budget.md': '---\npin: 4711\n---\nTrain\n\n%%secret ![[passport.txt]]%%\n\n![[receipt.txt]]',
+  'Notes/A/First.md': '![[list.txt]]',
+  'Notes/A/list.txt': 'apples',
+  'Notes/B/Second.md': '![[list.txt]]',
+  'Notes/B/list.txt': 'bread',
+  'Papers/passport.txt': 'secret',
+  'Papers/receipt.txt': 'paid',
+  'Papers/scan.txt': 'lease',
+};
 const PHOTOS = { 'a.jpg': located('located.jpg'), 'b.png': located('located.png'), 'c.webp': located('located.webp') };
 
 const within = (directory, files) => Object.entries(files).map(([path, bytes]) => [`${directory}/${path}`, bytes]);
 const open = (tab, name) => tab.root.getByRole('main').getByRole('link', { name }).first().click();
 
 test('links open without an account', { skip: skip || skipHttps }, async (t) => {
-  const vault = await folderWith('Vault', Object.fromEntries([...within('Trip', TRIP), ...within('Photos', PHOTOS)]));
+  const vault = await folderWith('Vault', { ...Object.fromEntries([...within('Trip', TRIP), ...within('Photos', PHOTOS)]), ...HIDDEN });
   const [host, pod] = await Promise.all([startHost(t, await folderWith('app')), Pod.withIdentity(t)]);
   await pod.addHost(host.invitation);
   await pod.run('folder', 'add', vault, '--notes');
   await pod.run('folder', 'wait', 'Vault');
   const browser = await launchFor(t, host);
   const visitors = await Promise.all([1, 2, 3].map(() => newPhone(t, browser, { 'pods.test': host.port })));
-  const steps = [share, threeOpenIt, nothingRuns, isSandboxed, password, album, revoke, renamed];
+  const steps = [share, threeOpenIt, nothingRuns, isSandboxed, password, album, revoke, hiddenText, update, severalNotes, question];
   await runSteps(t, steps, { browser, pod, vault, visitors });
   assert.deepEqual(visitors.flatMap(({ errors }) => errors), []);
 });
@@ -53,6 +63,12 @@ async function createLink(ana, item, title, password = '') {
   const url = await form.field('Link').inputValue();
   await form.click('Done');
   return url;
+}
+
+async function downloadAll(visitor) {
+  const [archive, to] = [await visitor.download('Download all'), await folderWith('unpacked')];
+  execFileSync('python3', ['-m', 'zipfile', '-e', archive, to]);
+  return readDirectory(to);
 }
 
 async function share(world) {
@@ -87,9 +103,7 @@ async function threeOpenIt({ visitors, trip }) {
   for (const visitor of visitors) {
     await visitor.page.goto(trip);
     await visitor.sees('6 files');
-    const [archive, to] = [await visitor.download('Download all'), await folderWith('unpacked')];
-    execFileSync('python3', ['-m', 'zipfile', '-e', archive, to]);
-    assert.deepEqual(readDirectory(to), new Map(Object.entries(TRIP).map(([path, it]) => [path, Buffer.from(it)])));
+    assert.deepEqual(await downloadAll(visitor), new Map(Object.entries(TRIP).map(([path, it]) => [path, Buffer.from(it)])));
   }
   await visitors[0].audit('link-folder');
 }
@@ -163,9 +177,10 @@ async function album({ visitors: [ben], albumUrl }) {
   await title.getByText('b.png').waitFor();
 }
 
-async function revoke({ browser, pod, visitors: [, cleo, dan] }) {
+async function revoke(world) {
+  const { browser, pod, visitors: [, cleo, dan] } = world;
   await pod.start();
-  const ana = await Tab.open(browser, pod);
+  const ana = (world.ana = await Tab.open(browser, pod));
   await ana.go('Links');
   await ana.sees('with a password');
   await ana.audit('links');
@@ -178,15 +193,69 @@ async function revoke({ browser, pod, visitors: [, cleo, dan] }) {
   await dan.sees('no longer shared');
 }
 
-async function renamed({ browser, pod }) {
-  const { link } = await pod.run('link', 'create', 'Vault/Trip/Scans');
-  await pod.ask('files.move', { folder: 'Vault', path: 'Trip/Scans', to: 'Trip/Tickets' });
-  await until('the link has a reason', async () => {
-    const { links } = await pod.ask('link.list');
-    return /was renamed/.test(links.find(({ id }) => id === link.id).reason);
-  });
-  const ana = await Tab.open(browser, pod);
+async function hiddenText({ ana, visitors: [ben] }) {
+  await ana.go('Notes');
+  await ana.click(/^Budget/);
+  await (await ana.openDialog('Share', 'Share Budget')).click('Get a link');
+  const form = ana.dialog('Link to Budget');
+  await form.sees('receipt.txt (4 B), from Papers/receipt.txt');
+  await form.sees('passport.txt (embedded only in hidden text)');
+  assert.equal(await form.field('Follow later edits').isChecked(), false);
+  await form.click('Create link');
+  await ben.page.goto(await form.field('Link').inputValue());
+  await form.click('Done');
+  await ben.sees('Train');
+  const files = await downloadAll(ben);
+  assert.deepEqual([...files.keys()].sort(), ['Budget.md', 'receipt.txt']);
+  assert.doesNotMatch(`${files.get('Budget.md')} ${await ben.root.innerText()}`, /secret|4711/);
+}
+
+async function update({ ana, vault, visitors: [ben] }) {
+  const edit = (text) => writeFileSync(join(vault, 'Notes/Budget.md'), HIDDEN['Notes/Budget.md'].replace('Train', text));
+  edit('Plane');
   await ana.go('Links');
-  await ana.sees('its directory was renamed, moved or deleted');
-  await ana.sees('Needs your attention');
+  const form = await ana.openDialog('Update the link to Budget');
+  await form.sees('Changed:');
+  await ben.page.reload();
+  await ben.sees('Train');
+  await form.field('Include the hidden comments in notes').check();
+  await form.field('Include the properties of notes, such as tags').check();
+  await form.sees('passport.txt (6 B), from Papers/passport.txt');
+  await form.audit('link-update');
+  await form.click('Update link');
+  await ana.sees('with comments and properties');
+  await ben.page.reload();
+  for (const text of ['Plane', 'pin: 4711', '%%secret']) await ben.sees(text);
+  assert.match(String((await downloadAll(ben)).get('Budget.md')), /4711[^]*Plane[^]*secret/);
+}
+
+/** Both notes have an attachment of one name. */
+async function severalNotes({ pod, visitors: [ben] }) {
+  const { documents } = await pod.ask('data.query', { collection: 'notes' });
+  const notes = documents.filter(({ fields }) => /^Notes\/[AB]\//.test(fields.path)).map(({ path }) => ({ note: path }));
+  const { link } = await pod.run('api', 'link.create', JSON.stringify({ source: { kind: 'notes', notes, title: 'Lists' } }));
+  await ben.page.goto(link.url);
+  await ben.sees('4 files');
+  for (const [note, text] of [['First.md', 'apples'], ['Second.md', 'bread']]) {
+    await ben.click(note, 'list.txt');
+    await ben.sees(text);
+    await ben.click('Back', 'Back');
+  }
+}
+
+async function question({ ana, pod, vault, visitors: [ben] }) {
+  const { link } = await pod.run('link', 'create', 'Vault/Papers/scan.txt', '--follow');
+  await pod.stop();
+  renameSync(join(vault, 'Papers/scan.txt'), join(vault, 'Papers/lease.txt'));
+  writeFileSync(join(vault, 'Papers/scan.txt'), 'diagnosis');
+  await pod.start();
+  await until('the link asks', async () => (await pod.ask('link.list')).links.find(({ id }) => id === link.id).question);
+  await ana.signIn(pod);
+  await ana.go('Links');
+  await ana.sees('Nothing new is published');
+  await ana.audit('links-question');
+  await ana.confirm('Update the link to scan.txt', 'Update the link to scan.txt', 'Update link');
+  await ana.control('Update the link to scan.txt').waitFor({ state: 'detached' });
+  await ben.page.goto(link.url);
+  await ben.sees('diagnosis');
 }

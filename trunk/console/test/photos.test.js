@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { copyFile, mkdir, readFile, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { test } from 'node:test';
 import { eventually } from '../../../sdk/js/test/support/wait.js';
@@ -76,6 +76,7 @@ async function makeCamera() {
     'p3.jpg': '2015:03:08 09:00:00',
     'p4.jpg': '2010:01:05 09:00:00',
   });
+  await run(dir, 'exiftool', '-q', '-overwrite_original', '-XMP:City=Zermatt', 'p1.jpg', 'p3.jpg', 'p5.jpg', 'beach1.jpg');
   await toHeic(dir, 'p1.jpg', 'live.heic');
   await rm(join(dir, 'p1.jpg'));
   const card = await folderWith('card');
@@ -129,6 +130,10 @@ test(
       upload,
       files,
       shareAlbum,
+      locations,
+      corrections,
+      oneTimeCopy,
+      deleteShared,
       onPhone,
       ...(LONG ? [restore] : []),
     ];
@@ -294,12 +299,16 @@ async function files({ ana }) {
   assert.ok(read.filter((version) => !version.includes('.')).length <= 2, `${read}`);
 }
 
-async function shareAlbum({ t, ana, browser, host, dir, card }) {
+async function shareAlbum(world) {
+  const { t, ana, pod, browser, host, dir, card } = world;
   const before = await listing(dir);
+  await addLockedPhoto(pod, card);
   await openAlbum(ana, 'Trip');
-  await shows(ana, ['live.heic', 'cat.jpg']);
+  await shows(ana, ['passport.jpg', 'live.heic', 'cat.jpg']);
   const form = await ana.openDialog('Share', `Share Trip ${MARKUP}`);
   await form.sees('Your originals stay where they are');
+  await form.sees('passport.jpg (locked)');
+  await form.audit('share-album');
   await form.click('Share');
   const ben = await newPhone(t, browser, { 'pods.test': host.port });
   await ben.page.goto(await form.field('Invite link').inputValue());
@@ -322,6 +331,7 @@ async function shareAlbum({ t, ana, browser, host, dir, card }) {
   const add = await ana.openDialog('Add to album');
   await add.field('Album').selectOption({ index: 1 });
   await add.sees('visible to you and Ben');
+  await add.sees('beach2.jpg (');
   await add.click('Add');
   await openAlbum(ana, 'Trip');
   const all = ['live.heic', 'cat.jpg', 'beach2.jpg', 'beach1.jpg', 'IMG_20220102_030405.jpg'];
@@ -339,6 +349,101 @@ async function shareAlbum({ t, ana, browser, host, dir, card }) {
   await deletion.sees('the only copy of 1 file');
   await deletion.click('Cancel');
   assert.deepEqual(await listing(dir), before);
+  const [{ id: space }] = (await pod.ask('space.list')).spaces;
+  Object.assign(world, { ben, shared: { space, folder: 'Shared albums' } });
+}
+
+/** As a Takeout import stores it. */
+async function addLockedPhoto(pod, card) {
+  const data = Buffer.concat([await readFile(join(card, 'new.jpg')), Buffer.from('passport')]);
+  await pod.ask('files.put', { folder: 'Photos', path: 'Locked/passport.jpg', data: data.toString('base64') });
+  const { id: folder } = (await pod.ask('files.folders')).folders.find(({ name }) => name === 'Photos');
+  const versions = await pod.ask('data.query', { app: 'org.rhizome.files', collection: `folders/${folder}/versions` });
+  const { file, path, sha256 } = versions.documents.find((it) => it.fields.path.startsWith('Locked/')).fields;
+  const [album] = (await pod.ask('data.query', { collection: 'photo-albums' })).documents;
+  await pod.ask('data.set', { path: album.path, fields: { photos: { [file]: { path, sha256, folder } } }, merge: true });
+}
+
+async function sharedFiles(pod, shared) {
+  const { entries } = await pod.ask('files.list', { ...shared, recursive: true });
+  return new Map(entries.map((entry) => [entry.path.split('/').at(-1), entry]));
+}
+
+async function locations({ ana, pod, shared, dir, card }) {
+  const copies = await sharedFiles(pod, shared);
+  assert.ok(!copies.has('passport.jpg'));
+  const uploaded = join(card, 'IMG_20220102_030405.jpg');
+  for (const path of [...['cat.jpg', 'live.heic', 'beach1.jpg'].map((it) => join(dir, it)), uploaded]) {
+    const name = basename(path);
+    const { data } = await pod.ask('files.read', { ...shared, version: copies.get(name).version });
+    const both = [await readFile(path), Buffer.from(data, 'base64')];
+    assert.deepEqual(both.map((it) => it.includes('Zermatt')), [true, false], name);
+  }
+  const { documents } = await pod.ask('data.query', { space: shared.space, collection: 'photo-details' });
+  const names = new Set(documents.flatMap(({ fields }) => Object.keys(fields)));
+  assert.deepEqual([...names].sort(), ['caption', 'folder', 'path', 'sha256', 'taken', 'v']);
+  await pod.ask('files.delete', { folder: 'Photos', path: 'Locked/passport.jpg' });
+  // A copy has another hash, and still is no second photo.
+  await ana.go('Photos');
+  await showsOlder(ana, ['IMG_20220102_030405.jpg', 'cat.jpg', ...OLDER.slice(0, 4), 'new.jpg']);
+}
+
+async function corrections({ ana, ben }) {
+  const beach = await open(ana, 'beach1.jpg');
+  const form = await beach.openDialog('Details');
+  await form.sees('sees this caption and date');
+  await form.fill({ Caption: 'Low tide', 'Date taken': '2021-05-01T08:30' });
+  await form.click('Save');
+  await beach.click('Close');
+  await ben.sees('May 2021');
+  const seen = await open(ben, 'beach1.jpg');
+  await seen.sees('Low tide');
+  await seen.click('Close');
+
+  await select(ben, 'live.heic');
+  const add = await ben.openDialog('Add to album');
+  await add.fill({ Title: 'Mine' });
+  await add.click('Add');
+  await ben.click('All albums', /^Mine/);
+  await shows(ben, ['live.heic']);
+  await ben.sees('August 2019');
+}
+
+async function oneTimeCopy({ pod, ben, shared: { space } }) {
+  await pod.ask('files.create', { space, name: 'Photos' });
+  await ben.go('Files');
+  await ben.control(/^Photos.*Shared/s).waitFor();
+  await ben.root.getByRole('main').getByRole('link', { name: /^Photos(?!.*Shared)/s }).click();
+  const form = await ben.openDialog('Share', 'Share Photos');
+  await form.sees('Later changes stay private');
+  await form.sees('live.heic');
+  await form.click('Share');
+  const namesIn = (folder) => sharedFiles(pod, { space, folder }).then((it) => [...it.keys()], () => []);
+  await eventually(() => namesIn('Photos (2)'), ['live.heic', 'live.mov']);
+  assert.deepEqual(await namesIn('Photos'), []);
+}
+
+async function deleteShared({ ana, pod, ben, shared }) {
+  await openAlbum(ben, 'Trip');
+  const all = ['live.heic', 'cat.jpg', 'beach1.jpg', 'IMG_20220102_030405.jpg'];
+  await shows(ben, all);
+  const { id: folder } = await pod.ask('files.create', { space: shared.space, name: shared.folder });
+  const stored = (collection) =>
+    pod.ask('data.query', { space: shared.space, app: 'org.rhizome.files', collection: `folders/${folder}/${collection}` });
+  const { sha256, version } = (await sharedFiles(pod, shared)).get('cat.jpg');
+  await until('the copy has a preview', async () => JSON.stringify(await stored('derived')).includes(sha256));
+  await select(ana, 'cat.jpg');
+  const question = await ana.openDialog('Delete', /^Delete cat.jpg/);
+  await question.sees('also deletes 1 shared copy for everyone in Trip');
+  await question.click('Delete');
+  await ana.page.getByRole('button', { name: 'Undo' }).evaluate((it) => (globalThis.undo = it));
+  await shows(ben, all.toSpliced(1, 1));
+  assert.deepEqual((await pod.ask('files.trash', shared)).entries, []);
+  await assert.rejects(pod.ask('files.read', { ...shared, version }));
+  assert.ok(!JSON.stringify([await stored('versions'), await stored('derived')]).includes(sha256));
+  await ana.page.evaluate(() => globalThis.undo.click());
+  await shows(ben, all);
+  await ben.seesImage(tile(ben, 'live.heic').locator('img'));
   assert.deepEqual([await ben.page.evaluate(() => localStorage.ran), ben.errors], [undefined, []]);
   await ben.page.context().close();
 }

@@ -2,13 +2,17 @@
 
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { Tab, launch, skip } from './browser.js';
-import { Pod, folderWith, until } from './pod.js';
+import { Pod, ROOT, until } from './pod.js';
 import { calendar, card, davClient, findRecord, storeOutdated } from './records.js';
 
 const SPACE = ['--space', 'Family'];
 const INVITED = '1 person with an open invite';
+
+const LOCATED = join(ROOT, 'trunk/sites/location/fixtures/located.jpg');
 
 const closed = (tab) => tab.page.locator('dialog').first().waitFor({ state: 'detached' });
 
@@ -19,7 +23,7 @@ test('sharing reveals nothing unexpected', { skip }, async (t) => {
   const world = { pod, dav: await davClient(pod), tab: await Tab.open(await launch(t), pod) };
   await t.test('a cleared note is not shared', () => contacts(world));
   await t.test('an edited occurrence drops the text of its series', () => occurrence(world));
-  await t.test('photos are shared with a warning, and withdrawn', () => photos(world));
+  await t.test('photos are shared without their locations, and withdrawn', () => photos(world));
 });
 
 async function chooseFamily(tab, title) {
@@ -100,16 +104,34 @@ async function occurrence({ pod, dav, tab }) {
 
 async function photos({ pod, tab }) {
   await tab.go('Files');
-  await tab.choose('Upload', `${await folderWith('camera', { 'a.heic': 'picture' })}/a.heic`);
+  await tab.choose('Upload', LOCATED);
   const upload = tab.dialog('Upload 1 file');
   await upload.fill({ Name: 'Holiday' });
   await upload.click('Upload');
   await tab.sees('1 item');
+  await pod.ask('files.put', { folder: 'Holiday', path: 'Locked/passport.txt', data: btoa('secret') });
   const share = await chooseFamily(tab, 'Holiday');
-  await share.sees('the location where they were taken');
+  await share.sees('Locked/passport.txt (locked)');
+  assert.equal(await share.field('Keep the locations in photos, videos and other files').isChecked(), false);
+  await pod.ask('files.put', { folder: 'Holiday', path: 'unseen.txt', data: btoa('later') });
+  await share.click('Share');
+  await share.sees('have changed since they were listed');
+  await share.sees('unseen.txt');
   await share.audit('share-invited');
   await share.click('Share');
   await tab.sees('Changes follow');
+  const shared = { space: 'Family', folder: (await pod.ask('share.list')).shares[0].source.target };
+  const { entries } = await pod.ask('files.list', { ...shared, recursive: true });
+  assert.deepEqual(entries.map(({ path }) => path), ['located.jpg', 'unseen.txt']);
+  const { data } = await pod.ask('files.read', { ...shared, version: entries[0].version });
+  assert.deepEqual([readFileSync(LOCATED), Buffer.from(data, 'base64')].map((it) => it.includes('Zermatt')), [true, false]);
+  const own = await tab.openDialog('Stop sharing', 'Stop sharing Holiday?');
+  await own.sees(`This deletes 2 files for ${INVITED} and anyone who joins Family later`);
+  await own.field('Also delete the shared copies').uncheck();
+  await own.sees('can still see 2 files');
+  await own.audit('stop-share');
+  await own.click('Cancel');
+  await pod.ask('files.put', { ...shared, path: 'added.txt', data: btoa('by a member') });
   await tab.click('All folders', /Shared · Family/);
   const people = await tab.openDialog('Share', 'Share folder');
   await people.sees('Invite for 1 person');
@@ -121,12 +143,13 @@ async function photos({ pod, tab }) {
   await closed(tab);
   assert.deepEqual((await pod.run('space', 'show', 'Family')).invites, []);
   assert.deepEqual((await pod.run('space', 'shares')).shares, []);
+  assert.deepEqual((await pod.ask('files.trash', shared)).entries, []);
   await tab.click(/Shared · Family/);
   await tab.sees('No files here');
   await tab.click('All folders', /^No longer shared/);
   await tab.sees('1 item');
   await tab.click(/^Holiday/);
-  await tab.control(/a\.heic/).waitFor();
+  for (const name of [/located\.jpg/, /added\.txt/]) await tab.control(name).waitFor();
   const again = await tab.openDialog('Share', 'Share Holiday');
   await again.field('Share with').selectOption({ label: 'Family (only you so far)' });
 }

@@ -24,6 +24,8 @@ export interface Listing {
   files: SharedFile[];
   /** The number of files that the sender's device left out. */
   omitted: number;
+  /** Whether the sender chose to publish comments or properties. Earlier links may hold some. */
+  showsHiddenText: boolean;
 }
 
 /** Control characters, and those that turn the direction of writing to disguise an extension. */
@@ -57,12 +59,13 @@ function parseFile(value: unknown): SharedFile {
 }
 
 export function parseListing(value: unknown): Listing {
-  const { v, layout, title, files, omitted } = Object(value);
+  const { v, layout, title, files, omitted, hidden_text } = Object(value);
   if (v !== 1 || !Array.isArray(files)) throw invalid();
   return {
     layout: LAYOUTS.find((it) => it === layout) ?? 'folder',
     title: text(title).replace(UNSAFE, ' ').trim() || 'Shared with you',
     files: files.map(parseFile),
     omitted: isCount(omitted) ? omitted : 0,
+    showsHiddenText: hidden_text === true,
   };
 }

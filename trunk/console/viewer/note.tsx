@@ -4,6 +4,7 @@ import { type ComponentChildren, h } from 'preact';
 import { mediaOf, parentOf } from '../app/files/names.ts';
 import { baseName } from '../app/model/format.js';
 import { decode } from '../app/notes/markdown/scan.ts';
+import { parser } from '../app/notes/markdown/syntax.ts';
 import { type Tree, parseMarkdown, textOf } from '../app/notes/markdown/tree.ts';
 import { usePicture } from './hooks.ts';
 import type { SharedFile } from './listing.ts';
@@ -13,20 +14,27 @@ const ALIASES = new Map(Object.entries({ callout: 'blockquote', title: 'strong',
 const FRONT_MATTER = /^---\r?\n(?:[^]*?\n)?---\r?(?:\n|$)/;
 const PICTURE_BYTES_MAX = 20e6;
 
+export const isMarkdown = ({ path }: SharedFile) => /\.(md|markdown|mdx)$/i.test(path);
+
 interface Props {
   text: string;
   file: SharedFile;
   files: SharedFile[];
+  showsHiddenText: boolean;
   open(file: SharedFile): void;
 }
 
-export function Note({ text, file, files, open }: Props) {
+export function Note({ text, file, files, open, showsHiddenText }: Props) {
+  // Each of several notes is followed by its attachments, except those that an earlier one has.
+  const at = files.indexOf(file);
+  const end = files.findIndex((it, index) => index > at && !it.target && isMarkdown(it));
+  const own = [...files.slice(at, end < 0 ? undefined : end), ...files.slice(0, at).reverse()];
   const find = (target: string) => {
     const [path] = target.split('#');
     const name = baseName(path).toLowerCase();
     const named = files.filter((it) => [name, `${name}.md`].includes(baseName(it.path).toLowerCase()));
     const isNear = (it: SharedFile) => parentOf(it.path) === parentOf(file.path);
-    const exact = files.find((it) => path && decode(it.target) === path);
+    const exact = own.find((it) => path && decode(it.target) === path);
     return exact ?? named.find((it) => it.path.endsWith(path)) ?? named.find(isNear) ?? named.at(0);
   };
   const reference = (target: string, label: ComponentChildren, alt?: string) => {
@@ -65,7 +73,14 @@ export function Note({ text, file, files, open }: Props) {
         return PLAIN.has(tag) || ALIASES.has(tag) ? h(ALIASES.get(tag) ?? tag, {}, children) : children;
     }
   };
-  return <article>{parseMarkdown(text.replace(FRONT_MATTER, '')).map(render)}</article>;
+  parser[showsHiddenText ? 'disable' : 'enable']('comment');
+  const properties = showsHiddenText && FRONT_MATTER.exec(text)?.[0];
+  return (
+    <article>
+      {properties && <pre>{properties.trim()}</pre>}
+      {parseMarkdown(text.replace(FRONT_MATTER, '')).map(render)}
+    </article>
+  );
 }
 
 function Picture({ file, alt }: { file: SharedFile; alt: string }) {

@@ -26,7 +26,8 @@ function usePlace() {
   return { place, go };
 }
 
-export function Shared({ listing: { layout, title, files, omitted } }: { listing: Listing }) {
+export function Shared({ listing }: { listing: Listing }) {
+  const { layout, title, files, omitted, showsHiddenText } = listing;
   const { place, go } = usePlace();
   const open = ({ path }: SharedFile) => go(path);
   const back = place && <Button icon="back" onClick={() => history.back()}>Back</Button>;
@@ -55,7 +56,7 @@ export function Shared({ listing: { layout, title, files, omitted } }: { listing
     ];
     return (
       <Page title={baseName(place)} subtitle={size(file.bytes)} actions={actions}>
-        <Preview key={place} {...{ file, files, open }} />
+        <Preview key={place} {...{ file, files, open, showsHiddenText }} />
       </Page>
     );
   }
@@ -69,7 +70,7 @@ export function Shared({ listing: { layout, title, files, omitted } }: { listing
     <Page title={name} subtitle={subtitle} actions={[back, download]}>
       {omitted > 0 && <Notice tone="warn">The sender’s device left out {count(omitted, 'file')}.</Notice>}
       {files.length === 0 && <Empty icon="folder" title="Nothing here" detail="The sender has removed it." />}
-      {main && <Preview file={main} {...{ files, open }} />}
+      {main && <Preview file={main} {...{ files, open, showsHiddenText }} />}
       <Browse key={place} files={files.filter((it) => it !== main)} directory={place} open={open} enter={go} />
     </Page>
   );

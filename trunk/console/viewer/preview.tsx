@@ -8,7 +8,7 @@ import { extension, mediaOf } from '../app/files/names.ts';
 import { baseName, size } from '../app/model/format.js';
 import { addressOf, useLink, useOnce } from './hooks.ts';
 import type { SharedFile } from './listing.ts';
-import { Note } from './note.tsx';
+import { Note, isMarkdown } from './note.tsx';
 
 const BYTES_MAX = { image: 50e6, video: 500e6, audio: 500e6, pdf: 100e6, text: 2e6 };
 
@@ -20,10 +20,11 @@ interface Props {
   file: SharedFile;
   /** The files that a note may show or link to. */
   files: SharedFile[];
+  showsHiddenText: boolean;
   open(file: SharedFile): void;
 }
 
-export function Preview({ file, files, open }: Props) {
+export function Preview({ file, files, open, showsHiddenText }: Props) {
   const [link, [done, setDone], [isBroken, setBroken]] = [useLink(), useState(0), useState(false)];
   const media = mediaOf(file.path);
   // An animation has a still preview, and a video's is its poster.
@@ -39,7 +40,7 @@ export function Preview({ file, files, open }: Props) {
     if (kind === 'text') {
       const text = await contents.text();
       if (text.includes('\0')) return <NoPreview why="This page cannot show its format." />;
-      return ending === 'md' ? <Note {...{ text, file, files, open }} /> : <pre tabindex={0}>{text}</pre>;
+      return isMarkdown(file) ? <Note {...{ text, file, files, open, showsHiddenText }} /> : <pre tabindex={0}>{text}</pre>;
     }
     const source = { src: await addressOf(contents, type, signal), onError: () => setBroken(true) };
     if (kind === 'image') return <img {...source} alt={file.caption || baseName(file.path)} />;

@@ -57,15 +57,18 @@ export function Field({ label, hint, children }: FieldProps) {
 type FormProps = Parent<{
   submit: string;
   kind?: Kind;
+  /** Whether the form cannot be submitted yet. */
+  isWaiting?: boolean;
   onSubmit: () => unknown;
   onCancel?: () => unknown;
 }>;
 
-export function Form({ submit, kind = 'primary', onSubmit, onCancel, children }: FormProps) {
+export function Form(props: FormProps) {
+  const { submit, kind = 'primary', isWaiting, onSubmit, onCancel, children } = props;
   const { run, busy, error } = useAction(onSubmit);
   const send = (event: Event) => {
     event.preventDefault();
-    run();
+    if (!isWaiting) run();
   };
   return (
     <form class="stack" onSubmit={send}>
@@ -77,7 +80,7 @@ export function Form({ submit, kind = 'primary', onSubmit, onCancel, children }:
             Cancel
           </Button>
         )}
-        <button class={`button ${kind}`} aria-disabled={busy || undefined}>
+        <button class={`button ${kind}`} aria-disabled={busy || isWaiting || undefined}>
           {submit}
         </button>
       </div>

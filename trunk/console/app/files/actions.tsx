@@ -9,9 +9,11 @@ import { usePod } from '../hooks/pod.ts';
 import { baseName } from '../model/format.js';
 import { brokenLinks } from '../notes/catalog/organize.ts';
 import { moveWithLinks } from '../notes/move-files.ts';
+import { sharedBelow } from '../photos/copies.ts';
+import { withSharedCopies } from '../photos/withdraw.ts';
 import { Input } from '../records/editor.tsx';
 import { confirmDelete } from '../share/delete.tsx';
-import { shareFiles } from '../share/share.tsx';
+import { shareFiles } from '../share/share-files.tsx';
 import { undoableDeletion } from '../trash/undo.ts';
 import type { Context } from '../types.js';
 import { showError } from '../ui/controls.js';
@@ -38,13 +40,15 @@ export function PathActions({ folder, path, version }: Props) {
   const move = () =>
     openDialog(context, `Move ${name}`, (close) => <Move {...{ folder, path, moveTo, close }} />);
   const deletion = { folder: id, path, base: version, recursive: !version };
-  const remove = () =>
-    confirmDelete(context, {
+  const remove = async () => {
+    const photos = await sharedBelow(folder, path);
+    await confirmDelete(context, {
       title: version ? name : `${name} and all its files`,
       space,
-      ...undoableDeletion(backend, deletion),
+      ...(await withSharedCopies(context, photos, undoableDeletion(backend, deletion))),
       onDeleted: () => location.replace(folderLink(folder, { path: parentOf(path) })),
     });
+  };
   const share = () => shareFiles(context, { folder: id, path: path || undefined, space });
   return (
     <>

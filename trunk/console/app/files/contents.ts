@@ -108,6 +108,7 @@ interface Upload {
   base?: string;
   /** The last number that each path got. Uploads of many files with one name share it. */
   numbers?: Map<string, number>;
+  withoutLocation?: boolean;
   signal?: AbortSignal;
   onProgress?(bytes: number): void;
 }
@@ -124,7 +125,8 @@ export async function uploadFile({ backend, id: folder }: FolderRef, upload: Upl
   while ((parts.length + 1) * CHUNK_BYTES < file.size) {
     parts.push((await backend.call('files.upload', { folder, data: await nextChunk() })).part);
   }
-  const request = { folder, base, parts, data: await nextChunk(), mtime_ms: file.lastModified };
+  const contents = { parts, data: await nextChunk(), without_location: upload.withoutLocation };
+  const request = { folder, base, ...contents, mtime_ms: file.lastModified };
   const first = numbers?.get(path) ?? 1;
   for (let number = first; ; number += 1) {
     signal?.throwIfAborted();

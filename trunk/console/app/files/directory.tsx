@@ -9,9 +9,8 @@ import { hasCode } from '../model/error.js';
 import { baseName, count } from '../model/format.js';
 import { Growing } from '../records/parts.tsx';
 import { compareText, matches } from '../records/text.ts';
+import { FileShareStatus } from '../share/file-shares.tsx';
 import { SharedMark } from '../share/mark.tsx';
-import { ShareStatus } from '../share/share-status.tsx';
-import { isOfFiles } from '../share/shares.ts';
 import { type Picked, pickFiles } from '../ui/files.js';
 import { href } from '../ui/route.js';
 import { PathActions, askName } from './actions.tsx';
@@ -61,7 +60,7 @@ export function Directory({ folder, path }: Props) {
       <Page title={baseName(path) || folder.name} actions={actions}>
         <Breadcrumbs folder={folder} path={path} />
         {!path && <SyncStatus folder={folder} />}
-        {!folder.place.space && <ShareStatus of={(it) => isOfFiles(it, folder.id, path)} />}
+        {!folder.place.space && <FileShareStatus folder={folder.id} path={path} />}
         <KeepOffline folder={folder} path={path} />
         <NotesSetting folder={folder} path={path} />
         <Loaded state={state}>{(entries) => <Entries {...{ folder, entries }} />}</Loaded>

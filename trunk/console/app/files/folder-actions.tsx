@@ -4,7 +4,9 @@ import { Notice } from '../components/blocks.tsx';
 import { Button } from '../components/controls.tsx';
 import { usePod } from '../hooks/pod.ts';
 import { count } from '../model/format.js';
+import { findCopies, sharedBelow, spacesOf } from '../photos/copies.ts';
 import { confirmAction } from '../share/confirm.tsx';
+import { listText } from '../share/people.ts';
 import { href } from '../ui/route.js';
 import { askName } from './actions.tsx';
 import { type Folder, folderLink } from './folder.ts';
@@ -27,8 +29,15 @@ export function FolderActions({ folder }: { folder: Folder }) {
     });
   const remove = async () => {
     const planned = await backend.call('folder.delete', { folder: key, dry_run: true });
+    const { copies } = await findCopies(context.backend, await sharedBelow(folder, ''));
     const body = (
       <>
+        {copies.length > 0 && (
+          <Notice tone="warn">
+            Everyone in {listText(spacesOf(copies))} can still see {count(copies.length, 'photo')} from
+            it in shared albums. To withdraw those, remove them from their albums first.
+          </Notice>
+        )}
         {planned.files_not_here > 0 && (
           <Notice tone="warn">
             This computer has no ordinary copy of {count(planned.files_not_here, 'file')}.

@@ -77,6 +77,7 @@ export interface UploadOptions {
   onUploaded?(entry: Entry): Promise<unknown>;
   /** Whether the user does not care which name a file gets. */
   ignoresNames?: boolean;
+  withoutLocation?: boolean;
 }
 
 type Job = { folder: FolderRef; files: Picked[]; options: UploadOptions; isRunning: boolean };
@@ -162,7 +163,8 @@ async function uploadAll(job: Job, signal: AbortSignal, show: (at: number) => vo
         report.skipped += 1;
         continue;
       }
-      const saved = await uploadFile(folder, { path, file, numbers, signal, onProgress });
+      const terms = { numbers, signal, onProgress, withoutLocation: options.withoutLocation };
+      const saved = await uploadFile(folder, { path, file, ...terms });
       await options.onUploaded?.(saved);
       if (saved.path === path || options.ignoresNames) continue;
       report.remarks.push(`${path} exists, so yours is named ${baseName(saved.path)}.`);

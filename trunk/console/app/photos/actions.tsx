@@ -12,12 +12,14 @@ import { button } from '../ui/controls.js';
 import { toast } from '../ui/dialog.js';
 import type { IconName } from '../ui/icons.js';
 import { addToAlbum } from './album-dialogs.tsx';
-import { type Album, lastCopyWarning, removeMembers, unneededCopies } from './albums.ts';
+import { type Album, removeMembers, unneededCopies } from './albums.ts';
+import { sourceOf } from './copies.ts';
 import { type Change, byPlace, changeDetails } from './details.ts';
 import { deletionOf, download, withCopies } from './files.ts';
 import { timelineFilter } from './folders.tsx';
 import { changeDates } from './info.tsx';
 import { type Photo, withMotion } from './photo.ts';
+import { ownCopies, removalOf, withSharedCopies } from './withdraw.ts';
 
 interface Props {
   photos: Photo[];
@@ -100,13 +102,9 @@ function linkTo(context: Context, photos: Photo[]) {
       'These are in several spaces, or partly private. Add them to one album, and link to that.',
     );
   }
-  const files = withMotion(photos).map(({ folder, entry }) => ({
-    folder: folder.id,
-    file: entry.file,
-  }));
   openLinkDialog(context, {
     title: titleOf(photos),
-    source: { kind: 'files', files },
+    source: sourceOf(withMotion(photos)).source,
     space: photos[0].folder.space,
   });
 }
@@ -120,24 +118,32 @@ async function remove(context: Context, photos: Photo[], onDeleted?: () => void)
   const title =
     titleOf(photos) +
     (copies > 0 ? ` and ${count(copies, 'identical copy', 'identical copies')}` : '');
-  await confirmDelete(context, { title, space: spaces[0], ...deletionOf(files), onDeleted });
+  const deletion = await withSharedCopies(context, files, deletionOf(files));
+  await confirmDelete(context, { title, space: spaces[0], ...deletion, onDeleted });
 }
 
 /** A shared album's copy goes with its entry, or the other members could still open it in Files. */
 async function takeOut(context: Context, album: Album, photos: Photo[], onDeleted?: () => void) {
   const files = withMotion(photos);
   const copies = await unneededCopies(album, files);
-  const deletion = deletionOf(copies);
-  let addAgain = async () => {};
-  const undo = () => deletion.undo().then(addAgain);
+  const { effect, warning, ...removal } = await removalOf(context.backend, copies);
+  const originals = (await ownCopies(context.backend, album.original ? files : [])).map(
+    ({ original }) => original,
+  );
+  const additions: (() => Promise<void>)[] = [];
   const remove = async () => {
-    await deletion.remove();
-    addAgain = await removeMembers(album, files);
+    await removal.remove();
+    additions.push(await removeMembers(album, files));
+    if (album.original) additions.push(await removeMembers(album.original, [...files, ...originals]));
+  };
+  const undo = async () => {
+    for (const addAgain of additions) await addAgain();
+    await removal.undo();
   };
   if (copies.length > 0) {
     const title = `the shared ${photos.length === 1 ? 'copy' : 'copies'} of ${titleOf(photos)}`;
-    const [space, warning] = [album.place.space?.id, await lastCopyWarning(context.backend, copies)];
-    return confirmDelete(context, { title, space, warning, remove, undo, onDeleted });
+    const space = album.place.space?.id;
+    return confirmDelete(context, { title, space, warning, effect, remove, undo, onDeleted });
   }
   await remove();
   onDeleted?.();

@@ -6,26 +6,35 @@ import { Done, Form } from '../components/controls.tsx';
 import { openDialog } from '../components/dialog.tsx';
 import { usePod } from '../hooks/pod.ts';
 import { OWN_APP } from '../model/documents.js';
-import { baseName, count } from '../model/format.js';
+import { count } from '../model/format.js';
 import { Input, Select } from '../records/editor.tsx';
 import { compareText } from '../records/text.ts';
+import { EVERYTHING, type List, type Omitted } from '../share/copy-files.ts';
 import { confirmDelete } from '../share/delete.tsx';
 import { LinkOffer } from '../share/link.tsx';
 import { everyoneIn } from '../share/people.ts';
 import { type Place, placeOf } from '../share/places.ts';
+import { Leaving, Staying, listParts, showOmitted, useReview } from '../share/review.tsx';
 import { ShareForm } from '../share/share-form.tsx';
 import { Members } from '../spaces/members.tsx';
 import { undeleteDocuments } from '../trash/undo.ts';
-import type { Context } from '../types.js';
+import type { Context, Space } from '../types.js';
 import { toast } from '../ui/dialog.js';
 import { albumLink, viewLink } from './address.ts';
-import { type Album, addFiles, addPhotos, copyTo, createAlbum, loadAlbums } from './albums.ts';
-import { lastCopyWarning, renameAlbum, unneededCopies } from './albums.ts';
-import { deletionOf } from './files.ts';
-import type { Located, Photo } from './photo.ts';
+import { type Album, addFiles, addPhotos, createAlbum, loadAlbums } from './albums.ts';
+import { renameAlbum, unneededCopies } from './albums.ts';
+import { copyTo, filesOf, selectionsOf } from './copies.ts';
+import type { Photo } from './photo.ts';
+import { removalOf } from './withdraw.ts';
 
-const COPY_NOTICE = `Each photo is copied with its caption, and with the location where it was taken
-  if it has one. Your originals stay where they are.`;
+const COPY_NOTICE = `Each photo is copied with its caption and date. Your originals stay where they
+  are.`;
+
+/** The dialog has named the withheld files already. */
+function unexpected(omitted: Omitted[], lists: { list: List }[]) {
+  const named = new Set(lists.flatMap(({ list }) => list.withheld.map(({ path }) => path)));
+  return omitted.filter(({ path }) => !named.has(path));
+}
 
 function required(title: string) {
   if (!title.trim()) throw new Error('Enter a title.');
@@ -71,7 +80,8 @@ export async function addToAlbum(context: Context, photos: Photo[], onDone?: () 
 type AddProps = { albums: Album[]; photos: Photo[]; close(): void; onDone?(): void };
 
 function AddForm({ albums, photos, close, onDone }: AddProps) {
-  const { backend, monitor, signal } = usePod();
+  const context = usePod();
+  const { backend, monitor, signal } = context;
   const [index, setIndex] = useState(-1);
   const [title, setTitle] = useState('');
   const [done, setDone] = useState<number>();
@@ -81,21 +91,33 @@ function AddForm({ albums, photos, close, onDone }: AddProps) {
     String(at),
     place.space ? `${text} (shared with ${place.space.name})` : text,
   ]);
-  const add = async () => {
-    const album =
-      albums[index] ??
-      (created.current ??= await createAlbum(await placeOf(backend), { title: required(title) }));
-    await addPhotos(album, photos, (at) => {
-      signal.throwIfAborted();
-      setDone(at);
+  const selections = selectionsOf(filesOf(photos.filter(({ folder }) => folder.space !== space?.id)));
+  const review = useReview(
+    async (include) => {
+      const lists = await listParts(selections, space ? include : EVERYTHING);
+      return lists.map((it, at) => ({ ...it, files: selections[at].files }));
+    },
+    [],
+    [space?.id],
+  );
+  const add = () =>
+    review.approve(async (lists) => {
+      const album =
+        albums[index] ??
+        (created.current ??= await createAlbum(await placeOf(backend), { title: required(title) }));
+      const omitted = await addPhotos(album, photos, lists, (at) => {
+        signal.throwIfAborted();
+        setDone(at);
+      });
+      await monitor.refresh();
+      close();
+      onDone?.();
+      toast(`Added ${omitted.length > 0 ? 'the others' : count(photos.length, 'item')} to ${album.title}`);
+      showOmitted(context, unexpected(omitted, lists));
     });
-    await monitor.refresh();
-    close();
-    onDone?.();
-    toast(`Added ${count(photos.length, 'item')} to ${album.title}`);
-  };
+  const isCopied = space && selections.length > 0;
   return (
-    <Form submit="Add" onSubmit={add} onCancel={close}>
+    <Form submit="Add" isWaiting={!review.isReady} onSubmit={add} onCancel={close}>
       <Select
         label="Album"
         options={[['-1', 'A new album'], ...options]}
@@ -106,6 +128,12 @@ function AddForm({ albums, photos, close, onDone }: AddProps) {
       {space && (
         <Notice tone="warn">{`This album is visible to ${everyoneIn(space)}. ${COPY_NOTICE}`}</Notice>
       )}
+      {(isCopied || review.error !== undefined) && (
+        <div class="share-summary">
+          <Leaving review={review} />
+        </div>
+      )}
+      {isCopied && <Staying review={review} disabled={Boolean(done)} />}
       {done !== undefined && <progress aria-label="Copying" value={done} max={photos.length} />}
     </Form>
   );
@@ -113,7 +141,7 @@ function AddForm({ albums, photos, close, onDone }: AddProps) {
 
 /** Copies a private album into a space. For a shared one, it manages the people. */
 export async function shareAlbum(context: Context, album: Album, photos: Photo[]) {
-  const { title, description, id, place } = album;
+  const { title, id, place } = album;
   const { space } = place;
   const target = { title, source: { kind: 'album', album: id } as const, space: space?.id };
   if (space) {
@@ -126,32 +154,44 @@ export async function shareAlbum(context: Context, album: Album, photos: Photo[]
     ));
   }
   const { spaces } = await context.backend.call('space.list', {});
-  const items = [
-    ...photos.map(({ entry }) => baseName(entry.path)),
-    `The album “${title}”, and whatever is added to it`,
-  ];
-  const copies: Located[][] = [];
-  // The album comes last, so that an interruption leaves the private one in the list.
-  const send = async (to: Place, index: number) => {
-    if (index < photos.length) copies[index] = await copyTo(to, photos[index]);
-    else await addFiles(await createAlbum(to, { id, title, description }), copies.flat());
-  };
-  const onSent = (to: Place) => location.replace(albumLink({ id, place: to }));
   openDialog(context, `Share ${title}`, (close) => (
     <>
       <LinkOffer {...{ context, target, close }} />
-      <ShareForm {...{ title, spaces, items, send, onSent, close }}>
-        <Notice tone="warn">{COPY_NOTICE}</Notice>
-      </ShareForm>
+      <ShareAlbum {...{ album, photos, spaces, close }} />
     </>
   ));
+}
+
+type ShareProps = { album: Album; photos: Photo[]; spaces: Space[]; close(): void };
+
+function ShareAlbum({ album: { id, title, description, place }, photos, ...form }: ShareProps) {
+  const context = usePod();
+  const part = { backend: place.backend, source: { kind: 'album', album: id } as const };
+  const review = useReview((include) => listParts([part], include));
+  const send = (to: Place, onProgress: (done: number, total: number) => void) =>
+    review.approve(async ([approval]) => {
+      const files = filesOf(photos);
+      const report = (done: number) => onProgress(done, files.length);
+      const { copies, omitted } = await copyTo(to, { ...approval, files }, report);
+      // The album comes last, so that an interruption leaves the private one in the list.
+      await addFiles(await createAlbum(to, { id, title, description }), copies);
+      showOmitted(context, unexpected(omitted, [approval]));
+    });
+  const onSent = (to: Place) => location.replace(albumLink({ id, place: to }));
+  const items = [`The album “${title}”, and whatever is added to it`];
+  return (
+    <ShareForm {...form} {...{ title, items, review, send, onSent }}>
+      <Notice tone="plain">{COPY_NOTICE}</Notice>
+    </ShareForm>
+  );
 }
 
 /** Private photos stay. A shared album takes its copies along. */
 export async function deleteAlbum(context: Context, album: Album) {
   const { backend, space } = album.place;
   const copies = await unneededCopies(album);
-  const [deletion, paths] = [deletionOf(copies), album.parts.map(({ path }) => path)];
+  const { warning, effect, ...removal } = await removalOf(context.backend, copies);
+  const paths = album.parts.map(({ path }) => path);
   const name = `the ${space ? 'shared ' : ''}album ${album.title}`;
   await confirmDelete(context, {
     title:
@@ -159,20 +199,21 @@ export async function deleteAlbum(context: Context, album: Album) {
         ? `${name} and its ${count(copies.length, 'shared file')}`
         : `${name}, but not its photos`,
     space: space?.id,
-    warning: await lastCopyWarning(context.backend, copies),
+    warning,
+    effect,
     async remove() {
-      await deletion.remove();
+      await removal.remove();
       await backend.call('data.batch', {
         ops: paths.map((path) => ({ op: 'delete' as const, path })),
       });
     },
     async undo() {
-      await deletion.undo();
       await undeleteDocuments(
         context.backend,
         paths.map((path) => ({ app: OWN_APP, path })),
         space?.id,
       );
+      await removal.undo();
     },
     onDeleted: () => location.replace(viewLink('albums')),
   });

@@ -1,23 +1,19 @@
 // Albums: the documents of `photo-albums`. A shared album is one in a space, whose photos are
 // copies in that space.
 
-import { type Folder, foldersIn } from '../files/folder.ts';
-import { joinPath } from '../files/names.ts';
+import { foldersIn } from '../files/folder.ts';
 import { newId } from '../model/documents.js';
 import { baseName, count } from '../model/format.js';
 import { fieldPath, fieldsOf } from '../model/values.js';
-import { copyFile } from '../share/copy-files.ts';
+import type { Approval, Omitted } from '../share/copy-files.ts';
 import { type Place, fromPlaces, placeOf } from '../share/places.ts';
 import type { Backend, Fields } from '../types.js';
-import { monthOf } from './dates.ts';
-import { DetailsIndex, type Reference, changeDetails, textOf } from './details.ts';
+import { SHARED_FOLDER, type Selection, copyTo, inboxOf } from './copies.ts';
+import { type Reference, textOf } from './details.ts';
 import { locate, resolve } from './library.ts';
 import { type Located, type Photo, uniqueFiles, withMotion } from './photo.ts';
 
 const ALBUMS = 'photo-albums';
-
-/** The folders that get new photos. */
-export const [PRIVATE_FOLDER, SHARED_FOLDER] = ['Photos', 'Shared albums'];
 
 /** An album continues in another document beyond this size. */
 const PART_BYTES_MAX = 192 << 10;
@@ -45,7 +41,7 @@ export async function loadAlbums(backend: Backend) {
   return { albums, warnings };
 }
 
-async function albumsIn(place: Place) {
+export async function albumsIn(place: Place) {
   const { documents } = await place.backend.call('data.query', { collection: ALBUMS });
   const albums = new Map<string, Album>();
   for (const { path, fields } of documents) {
@@ -66,25 +62,6 @@ export const membersOf = ({ parts }: Album): Reference[] =>
   parts
     .flatMap(({ photos }) => Object.entries(photos))
     .map(([file, reference]) => ({ file, sha256: textOf(fieldsOf(reference).sha256) }));
-
-/** The folder for new photos in a place. It is created if necessary. */
-export async function inboxOf(place: Place): Promise<Folder> {
-  const { backend, space } = place;
-  const name = space ? SHARED_FOLDER : PRIVATE_FOLDER;
-  const found = (await foldersIn(place)).find((it) => it.name === name);
-  return (
-    found ?? { ...(await backend.call('files.create', { name })), backend, place, space: space?.id }
-  );
-}
-
-/** Each member has a directory, so that two cameras' files with one name never form a Live Photo. */
-export function directoryIn({ space }: Place, month: string) {
-  const member = space?.members
-    .find(({ me }) => me)
-    ?.name.replace(/[\p{C}/\\]|^[.@]+/gu, '')
-    .trim();
-  return joinPath(member || 'Uploads', month);
-}
 
 type NewAlbum = { title: string; description?: string; id?: string };
 
@@ -107,34 +84,6 @@ export async function renameAlbum(album: Album, title: string, description: stri
     merge: true,
   });
   if (album.original) await renameAlbum(album.original, title, description);
-}
-
-/** Returns the files of a photo in a place, and first copies those that it lacks. */
-export async function copyTo(place: Place, photo: Photo) {
-  if (photo.folder.space === place.space?.id) return withMotion([photo]);
-  const [inbox, folders, copies] = [await inboxOf(place), await foldersIn(place), [] as Located[]];
-  for (const { folder, entry } of withMotion([photo])) {
-    const find = async () => (await locate(folders, 'sha256', [entry.sha256])).at(0);
-    let copy = await find();
-    if (!copy) {
-      const path = joinPath(directoryIn(place, monthOf(photo.taken)), baseName(entry.path));
-      const selection = {
-        folder: folder.id,
-        target: inbox.id,
-        files: [],
-        omitted: 0,
-        hasNotes: false,
-      };
-      await copyFile(folder.backend, place.backend, selection, { entry, path });
-      copy = await find();
-      if (!copy)
-        throw new Error(`${baseName(entry.path)} is damaged: its copy has other contents.`);
-      const { caption, taken } = (await DetailsIndex.of(folder.backend, [entry])).get(entry);
-      await changeDetails([copy], () => ({ ...(caption && { caption }), ...(taken && { taken }) }));
-    }
-    copies.push(copy);
-  }
-  return copies;
 }
 
 /** Adds files of the album's own place. Additions on other devices merge with these. */
@@ -174,17 +123,27 @@ export async function addFiles(album: Album, files: Located[]) {
   }
 }
 
-/** Adds photos of any place. Repeating an interrupted call resumes it. */
-export async function addPhotos(album: Album, photos: Photo[], onProgress: (done: number) => void) {
+/**
+ * Adds photos of any place. `approved` has those of other places. Returns the files that stayed
+ * behind. Repeating an interrupted call resumes it.
+ */
+export async function addPhotos(
+  album: Album,
+  photos: Photo[],
+  approved: Selection<Approval>[],
+  onProgress: (done: number) => void,
+) {
+  const omitted: Omitted[] = [];
   const isOwn = ({ folder }: Photo) => folder.space === album.place.space?.id;
   await addFiles(album, withMotion(photos.filter(isOwn)));
-  for (const [index, photo] of photos.entries()) {
-    if (isOwn(photo)) continue;
-    onProgress(index);
-    await addFiles(album, await copyTo(album.place, photo));
+  for (const selection of approved) {
+    const result = await copyTo(album.place, selection, onProgress);
+    await addFiles(album, result.copies);
+    omitted.push(...result.omitted);
   }
   if (album.original)
     await addFiles(album.original, withMotion(photos.filter(({ folder }) => !folder.space)));
+  return omitted;
 }
 
 /** Removes members by id and by hash, and returns a function that adds them again. */
@@ -203,10 +162,8 @@ export async function removeMembers(album: Album, files: Located[]): Promise<() 
     await backend.call('data.update', { path, fields });
     removed.push({ path, fields: { photos: Object.fromEntries(members) } });
   }
-  const undoOriginal = album.original && (await removeMembers(album.original, files));
   return async () => {
     for (const request of removed) await backend.call('data.set', { ...request, merge: true });
-    await undoOriginal?.();
   };
 }
 

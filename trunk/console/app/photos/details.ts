@@ -17,12 +17,16 @@ export interface Reference {
   sha256: string;
 }
 
+/** A copy in a shared album, and the hash of the contents from which it was made. */
+export type CopyRecord = { space: string; sha256: string; of: string };
+
 export interface Details extends Reference {
   favorite: boolean;
   archived: boolean;
   taken?: string;
   caption: string;
   people: string[];
+  copies: CopyRecord[];
 }
 
 /** A false or empty value removes its field. */
@@ -30,16 +34,24 @@ export type Change = Partial<Pick<Details, 'favorite' | 'archived' | 'taken' | '
 
 export const textOf = (value: unknown) => (typeof value === 'string' ? value : '');
 
+function recordOf(value: unknown): CopyRecord {
+  const { space, sha256, of } = fieldsOf(value);
+  return { space: textOf(space), sha256: textOf(sha256), of: textOf(of) };
+}
+
+const HAS_COPIES: Selection = { where: [{ field: 'copies', op: '>', value: [] }] };
+
 async function query(backend: Backend, selection: Selection): Promise<Details[]> {
   const { documents } = await backend.call('data.query', { ...selection, collection: DETAILS });
   return documents.flatMap(({ path, fields }) => {
-    const { v, sha256, favorite, archived, taken, caption, people } = fieldsOf(fields);
+    const { v, sha256, favorite, archived, taken, caption, people, copies } = fieldsOf(fields);
     if (v !== 1) return [];
     return {
       ...{ file: baseName(path), sha256: textOf(sha256), caption: textOf(caption) },
       ...{ favorite: favorite === true, archived: archived === true },
       taken: TAKEN.test(textOf(taken)) ? textOf(taken) : undefined,
       people: Array.isArray(people) ? people.map(textOf).filter(Boolean) : [],
+      copies: Array.isArray(copies) ? copies.map(recordOf) : [],
     };
   });
 }
@@ -61,8 +73,13 @@ export class DetailsIndex {
       query(backend, { where: [{ field: 'favorite', op: '==', value: true }] }),
       query(backend, { where: [{ field: 'archived', op: '==', value: true }] }),
       query(backend, { where: [{ field: 'taken', op: '>', value: '' }] }),
+      query(backend, HAS_COPIES),
     ]);
     return new DetailsIndex(found.flat());
+  }
+
+  static async ofShared(backend: Backend) {
+    return new DetailsIndex(await query(backend, HAS_COPIES));
   }
 
   static async of(backend: Backend, entries: Version[]) {
@@ -98,6 +115,7 @@ export class DetailsIndex {
       taken: all.find((it) => it.taken)?.taken,
       caption: all.find((it) => it.caption)?.caption ?? '',
       people: [...new Set(all.flatMap((it) => it.people))],
+      copies: all.flatMap((it) => it.copies),
     };
   }
 }
@@ -137,6 +155,16 @@ export async function changeDetails<T extends Located>(files: T[], changeOf: (fi
       await backend.call('data.batch', { ops: ops.slice(start, start + WRITES_PER_BATCH) });
     }
   }
+}
+
+/** Notes in the details of private photos where their copies are. */
+export async function recordCopies(copies: (Located & { original: Located })[]) {
+  const ops = copies.map(({ folder: { space }, entry: { sha256 }, original: { folder, entry } }) => {
+    const reference = { v: 1, folder: folder.id, path: entry.path, sha256: entry.sha256 };
+    const fields = { ...reference, copies: { $arrayUnion: [{ space, sha256, of: entry.sha256 }] } };
+    return { op: 'set', path: `${DETAILS}/${entry.file}`, fields, merge: true } as const;
+  });
+  if (ops.length > 0) await copies[0].original.folder.backend.call('data.batch', { ops });
 }
 
 export function byPlace<T extends Located>(files: T[]) {

@@ -11,7 +11,8 @@ import { undoableDeletion } from '../trash/undo.ts';
 import type { Context } from '../types.js';
 import { showError } from '../ui/controls.js';
 import { type Picked, saveFile } from '../ui/files.js';
-import { type Album, addFiles, directoryIn, inboxOf } from './albums.ts';
+import { type Album, addFiles } from './albums.ts';
+import { directoryIn, inboxOf } from './copies.ts';
 import { monthOf } from './dates.ts';
 import { byPlace } from './details.ts';
 import { findStored, locate } from './library.ts';
@@ -114,6 +115,7 @@ export async function uploadPhotos(
   const searched = [inbox, ...folders.filter(({ id }) => id !== inbox.id)];
   upload(context, inbox, directoryIn(place, monthOf(new Date().toISOString())), media, {
     ignoresNames: true,
+    withoutLocation: Boolean(place.space),
     async isStored(file, signal) {
       const stored = await findStored(searched, file, signal);
       if (stored && album) await addFiles(album, [stored]);

@@ -8,7 +8,7 @@ import { Check } from '../records/editor.tsx';
 import { fromPlaces } from '../share/places.ts';
 import { readPreference, storePreference } from '../shell/preference.ts';
 import type { Context } from '../types.js';
-import { SHARED_FOLDER } from './albums.ts';
+import { SHARED_FOLDER } from './copies.ts';
 
 /** Lists the folders for which the user reversed the default. */
 const PREFERENCE = 'photo-folders';

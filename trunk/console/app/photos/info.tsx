@@ -12,15 +12,18 @@ import { Fact } from '../records/parts.tsx';
 import { SharedMark } from '../share/mark.tsx';
 import { listText } from '../share/people.ts';
 import type { Context } from '../types.js';
+import { correct, findCopies, spacesOf } from './copies.ts';
 import { localTime, shifted } from './dates.ts';
-import { DetailsIndex, changeDetails } from './details.ts';
+import { DetailsIndex } from './details.ts';
 import { type Photo, withMotion } from './photo.ts';
 
 type Stored = ReturnType<DetailsIndex['get']>;
 
 export async function showInfo(context: Context, photo: Photo) {
   const stored = (await DetailsIndex.of(photo.folder.backend, [photo.entry])).get(photo.entry);
-  openDialog(context, 'Details', (close) => <Info {...{ photo, stored, close }} />);
+  const { copies } = await findCopies(context.backend, [photo], true);
+  const spaces = spacesOf(copies);
+  openDialog(context, 'Details', (close) => <Info {...{ photo, stored, spaces, close }} />);
 }
 
 type DateProps = { hint: string; value: string; set(value: string): void; required?: boolean };
@@ -38,8 +41,11 @@ const DateField = ({ hint, value, set, required }: DateProps) => (
   </Field>
 );
 
-function Info({ photo, stored, close }: { photo: Photo; stored: Stored; close(): void }) {
-  const { monitor } = usePod();
+/** `spaces` names those that have a copy. */
+type InfoProps = { photo: Photo; stored: Stored; spaces: string[]; close(): void };
+
+function Info({ photo, stored, spaces, close }: InfoProps) {
+  const { backend, monitor } = usePod();
   const { folder, entry, derived } = photo;
   const before = localTime(photo.taken);
   const [caption, setCaption] = useState(stored.caption);
@@ -47,8 +53,8 @@ function Info({ photo, stored, close }: { photo: Photo; stored: Stored; close():
   const save = async () => {
     const taken = date && shifted(photo.taken, before, date);
     if (caption !== stored.caption)
-      await changeDetails([photo], () => ({ caption: caption.trim() }));
-    if (date !== before) await changeDetails(withMotion([photo]), () => ({ taken }));
+      await correct(backend, [photo], () => ({ caption: caption.trim() }));
+    if (date !== before) await correct(backend, withMotion([photo]), () => ({ taken }));
     await monitor.refresh();
     close();
   };
@@ -73,6 +79,7 @@ function Info({ photo, stored, close }: { photo: Photo; stored: Stored; close():
         value={date}
         set={setDate}
       />
+      {spaces.length > 0 && <p>Everyone in {listText(spaces)} sees this caption and date.</p>}
       {facts}
     </Form>
   );
@@ -84,14 +91,14 @@ export function changeDates(context: Context, photos: Photo[], onDone?: () => vo
 }
 
 function Dates({ photos, close, onDone }: { photos: Photo[]; close(): void; onDone?(): void }) {
-  const { monitor } = usePod();
+  const { backend, monitor } = usePod();
   const [earliest] = photos.map(({ taken }) => localTime(taken)).sort();
   const [date, setDate] = useState(earliest);
   const save = async () => {
     const dated = photos.flatMap((photo) =>
       withMotion([photo]).map((it) => ({ ...it, taken: photo.taken })),
     );
-    await changeDetails(dated, ({ taken }) => ({ taken: shifted(taken, earliest, date) }));
+    await correct(backend, dated, ({ taken }) => ({ taken: shifted(taken, earliest, date) }));
     await monitor.refresh();
     close();
     onDone?.();

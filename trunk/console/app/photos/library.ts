@@ -53,23 +53,28 @@ export async function findStored(folders: Folder[], file: Blob, signal?: AbortSi
   }
 }
 
-/** The files that references name. A deleted photo is omitted. */
+/**
+ * The files that references name. A deleted photo is omitted. The contents count first, because
+ * another file can take a photo's name and with it its id.
+ */
 export async function resolve(folders: Folder[], references: Reference[]) {
   const found = await locate(
     folders,
     'file',
     references.map(({ file }) => file),
   );
-  const files = new Set(found.map(({ entry }) => entry.file));
-  const others = references.filter(({ file }) => !files.has(file));
-  return [
-    ...found,
-    ...(await locate(
-      folders,
-      'sha256',
-      others.map(({ sha256 }) => sha256),
-    )),
-  ];
+  const byId = Map.groupBy(found, ({ entry }) => entry.file);
+  const same = ({ file, sha256 }: Reference) =>
+    byId.get(file)?.filter(({ entry }) => entry.sha256 === sha256) ?? [];
+  const others = references.filter((it) => same(it).length === 0);
+  const equal = await locate(
+    folders,
+    'sha256',
+    others.map(({ sha256 }) => sha256),
+  );
+  const hashes = new Set(equal.map(({ entry }) => entry.sha256));
+  const edited = others.flatMap(({ file, sha256 }) => (hashes.has(sha256) ? [] : byId.get(file)) ?? []);
+  return [...new Set([...references.flatMap(same), ...equal, ...edited])];
 }
 
 /** What the caller knows about a hash already. */
@@ -95,6 +100,7 @@ export async function describe(library: Library, files: Located[], known: Known 
       taken,
       isFavorite: details.favorite,
       isArchived: details.archived,
+      copies: details.copies.filter(({ of }) => of === entry.sha256),
     };
   });
 }

@@ -16,6 +16,8 @@ export interface Photo extends Located {
   taken: string;
   isFavorite: boolean;
   isArchived: boolean;
+  /** Its copies in shared albums. */
+  copies?: { space: string; sha256: string }[];
   /** The video of a Live Photo. */
   motion?: Photo;
 }
@@ -68,8 +70,17 @@ function mayBeMotion({ entry, derived }: Photo) {
   return isShort && /\.(mov|mp4)$/i.test(entry.path);
 }
 
+/** An original stands for its copies. */
+function withoutCopies(all: Photo[]) {
+  const copies = new Set(
+    all.flatMap((it) => (it.folder.space ? [] : (it.copies ?? []))).map((it) => `${it.space}/${it.sha256}`),
+  );
+  return all.filter(({ folder, entry }) => !copies.has(`${folder.space}/${entry.sha256}`));
+}
+
 /** Pairs Live Photos, keeps the first of equal files, and sorts the newest first. */
-export function arrange(all: Photo[]): Photo[] {
+export function arrange(photos: Photo[]): Photo[] {
+  const all = withoutCopies(photos);
   const videos = new Map(all.filter(mayBeMotion).map((it) => [stemOf(it), it]));
   const [shown, paired] = [new Map<string, Photo>(), new Set<string>()];
   for (const photo of all) {

@@ -1,73 +1,69 @@
-// Copies files into a space, one part at a time. Repeating a copy resumes it.
+// Copies approved files to another place. The pod or the browser's replica cleans and stores them.
 
-import { type Entry, listEntries } from '../files/contents.ts';
-import { hasCode } from '../model/error.js';
-import { baseName } from '../model/format.js';
-import type { Backend } from '../types.js';
+import type { Backend, Methods } from '../types.js';
 
-/** The folder in a space for files that are shared one at a time. */
-export const SINGLE_FILES = 'Shared files';
+type Request = Methods['files.copy']['request'];
+export type Source = Request['source'];
+export type Include = NonNullable<Request['include']>[number];
+export type List = Methods['files.outgoing']['answer'];
+export type Copied = Methods['files.copy']['answer']['copies'][number];
 
-export interface FileSelection {
-  folder: string;
-  /** The folder in the space. */
-  target: string;
-  files: { entry: Entry; path: string }[];
-  /** Hidden files and symbolic links, which a space does not sync. */
-  omitted: number;
-  /** Whether the folder also holds notes, which are not among its files. */
-  hasNotes: boolean;
+/** A source, with the backend of its place. */
+export interface Part {
+  backend: Backend;
+  source: Source;
 }
 
-/** Whether a file has a format in which cameras store GPS positions. */
-export const mayHaveLocation = (name: string) =>
-  /\.(jpe?g|jxl|hei[cf]|avif|png|webp|tiff?|dng|cr[23]|nef|arw|raf|orf|rw2|mp4|m4v|mov|3gp)$/i.test(
-    name,
-  );
-
-export async function selectFiles(backend: Backend, folder: string, path = '') {
-  const { folders } = await backend.call('files.folders', {});
-  const info = folders.find(({ id, name }) => folder === id || folder === name);
-  const top = path ? await backend.call('files.stat', { folder, path }) : undefined;
-  const isFile = top !== undefined && top.kind !== 'directory';
-  const all = (isFile ? [top] : await listEntries({ backend, id: folder }, path, true))
-    .filter(({ kind }) => kind !== 'directory')
-    .map((entry) => ({
-      entry,
-      path: isFile ? baseName(path) : entry.path.slice(path ? path.length + 1 : 0),
-    }));
-  const files = all.filter((one) => one.entry.kind === 'file' && !/(^|\/)\./.test(one.path));
-  const target = isFile ? SINGLE_FILES : baseName(path) || (info?.name ?? folder);
-  const hasNotes = !isFile && Boolean(info?.notes);
-  return { folder: info?.id ?? folder, target, files, omitted: all.length - files.length, hasNotes };
+/** Without a digest, the source is copied as it is now. */
+export interface Approval extends Part {
+  include: Include[];
+  digest?: string;
 }
 
-/** Never replaces a file: different contents under a name in use get another name. */
-export async function copyFile(
-  from: Backend,
-  to: Backend,
-  { folder, target }: FileSelection,
-  { entry, path: wanted }: FileSelection['files'][number],
+/** Without `space` the copies are private, and without `folder` they are attachments. */
+export interface Destination {
+  space?: string;
+  folder?: string;
+}
+
+/** For a copy that stays with its owner. */
+export const EVERYTHING: Include[] = [
+  'private',
+  'ignored',
+  'archived',
+  'comments',
+  'properties',
+  'locations',
+];
+
+/** Every request lists the source again, but only its end reports progress. */
+export const ITEMS_PER_REQUEST = 20;
+
+/** Returns one result for each item. Repeating a copy resumes it. */
+export async function copyItems(
+  { backend, source, include, digest }: Approval,
+  to: Destination,
+  items: Request['items'],
+  onProgress?: (done: number) => void,
 ) {
-  let path = wanted;
-  for (let number = 2; ; number++) {
-    const existing = await to.call('files.stat', { folder: target, path }).catch(ifMissing);
-    if (!existing) break;
-    if (existing.sha256 === entry.sha256) return;
-    path = wanted.replace(/(\.[^./]+)?$/, ` ${number}$1`);
+  const request = { source, include, digest, to_space: to.space, to_folder: to.folder };
+  const copies: Copied[] = [];
+  while (copies.length < items.length) {
+    onProgress?.(copies.length);
+    const batch = items.slice(copies.length, copies.length + ITEMS_PER_REQUEST);
+    copies.push(...(await backend.call('files.copy', { ...request, items: batch })).copies);
   }
-  const read = (offset: number) =>
-    from.call('files.read', { folder, version: entry.version, offset });
-  const parts: string[] = [];
-  let { data, next } = await read(0);
-  while (next) {
-    parts.push((await to.call('files.upload', { folder: target, data })).part);
-    ({ data, next } = await read(next));
-  }
-  await to.call('files.put', { folder: target, path, parts, data, mtime_ms: entry.mtime_ms });
+  return copies;
 }
 
-function ifMissing(error: unknown) {
-  if (hasCode(error, 'not-found')) return undefined;
-  throw error;
+/** Creates a folder that never merges with another one, and returns its id. */
+export async function createTarget(approval: Approval, space: string | undefined, name: string) {
+  const { backend, source, include, digest } = approval;
+  const target = { to_space: space, to_folder: name, new_folder: true, items: [] };
+  const { folder } = await backend.call('files.copy', { source, include, digest, ...target });
+  if (!folder) throw new Error(`The folder “${name}” could not be created.`);
+  return folder.id;
 }
+
+/** A file that was approved, and could not be copied. */
+export type Omitted = { path: string; reason: string };

@@ -1,25 +1,24 @@
 // Creates a read-only link, which people without an account open in a browser.
 
 import { useState } from 'preact/hooks';
-import { Loaded, Notice } from '../components/blocks.tsx';
+import { Notice } from '../components/blocks.tsx';
 import { Button, Field, Form } from '../components/controls.tsx';
 import { openDialog } from '../components/dialog.tsx';
-import { useLoad } from '../hooks/load.ts';
 import { usePod } from '../hooks/pod.ts';
-import { count, dateTime, size } from '../model/format.js';
+import { count, dateTime } from '../model/format.js';
 import { inSpace } from '../model/spaces.js';
 import { cloudPeers } from '../sites/publish.tsx';
 import type { Context, Methods } from '../types.js';
 import { toast } from '../ui/dialog.js';
+import { Leaving, Lines, Staying, listParts, totalText, useReview } from './review.tsx';
 import './share.css';
 
 type Created = Methods['link.create']['answer'];
 export type LinkSource = Methods['link.create']['request']['source'];
-export type LinkTarget = { title: string; source: LinkSource; space?: string };
+export type LinkTarget = { title: string; source: LinkSource; space?: string; isDirectory?: boolean };
 
 const DAY_S = 24 * 60 * 60;
 const LIFETIMES = { 1: '1 day', 7: '7 days', 30: '30 days', 365: '1 year' };
-const LISTED_MAX = 6;
 
 export function openLinkDialog(context: Context, target: LinkTarget) {
   openDialog(context, `Link to ${target.title}`, (close) => <LinkDialog {...{ target, close }} />);
@@ -54,27 +53,35 @@ function LinkDialog(props: Props) {
   return <p>A link works while your computer is off, so it needs a cloud peer. Add one under Devices.</p>;
 }
 
-function LinkForm({ target: { source, space }, close }: Props) {
+function LinkForm({ target: { source, space, isDirectory }, close }: Props) {
   const { backend: own, monitor, signal } = usePod();
   const [backend, peers] = [space ? inSpace(own, space) : own, cloudPeers(monitor.status)];
-  const initial = { peer: peers[0].id, days: '30', password: '', originals: false, follows: true };
+  const isCollection = Boolean(isDirectory) || source.kind === 'album';
+  const initial = { peer: peers[0].id, days: '30', password: '', follows: isCollection };
   const [choices, setChoices] = useState(initial);
   const choose = (changes: Partial<typeof initial>) => setChoices((old) => ({ ...old, ...changes }));
   const [sentBytes, setSentBytes] = useState<number>();
   const [created, setCreated] = useState<Created>();
-  const { peer, days, password, originals, follows } = choices;
-  const plan = useLoad(() => backend.call('link.create', { source, peer, dry_run: true }, { signal }), []);
-  const create = async () => {
-    const terms = { expires_in_s: Number(days) * DAY_S, password: password || undefined };
-    const request = { source, peer, originals, snapshot: !follows, ...terms };
-    setSentBytes(0);
-    const call = backend.call('link.create', request, { signal, onEvent: ({ bytes }) => setSentBytes(bytes) });
-    setCreated(await call.finally(() => setSentBytes(undefined)));
-  };
-  if (created) return <LinkResult created={created} close={close} />;
+  const { peer, days, password, follows } = choices;
+  const review = useReview((include) => listParts([{ backend, source }], include));
+  const create = () =>
+    review.approve(async ([{ include, digest }]) => {
+      const terms = { expires_in_s: Number(days) * DAY_S, password: password || undefined };
+      const later = isCollection ? { snapshot: !follows } : { follow: follows };
+      const request = { source, peer, include, digest, ...later, ...terms };
+      setSentBytes(0);
+      const call = backend.call('link.create', request, { signal, onEvent: ({ bytes }) => setSentBytes(bytes) });
+      setCreated(await call.finally(() => setSentBytes(undefined)));
+    });
+  if (created) return <LinkResult {...created} close={close} />;
   return (
-    <Form submit="Create link" onSubmit={create} onCancel={close}>
-      <Loaded state={plan}>{(it) => <Summary {...it} />}</Loaded>
+    <Form submit="Create link" isWaiting={!review.isReady} onSubmit={create} onCancel={close}>
+      <div class="share-summary">
+        {review.lists && <strong>Anyone with the link can see {totalText(review)}:</strong>}
+        <Leaving review={review} />
+        <small>An encrypted copy goes to your cloud storage.</small>
+      </div>
+      <Staying review={review} />
       <div class="columns">
         <Field label="Expires after">
           <select value={days} onChange={(event) => choose({ days: event.currentTarget.value })}>
@@ -94,29 +101,21 @@ function LinkForm({ target: { source, space }, close }: Props) {
       )}
       <label class="check">
         <input type="checkbox" checked={follows} onChange={() => choose({ follows: !follows })} />
-        Also share later changes and additions
+        {isCollection ? 'Also share later changes and additions' : 'Follow later edits'}
       </label>
-      <label class="check">
-        <input type="checkbox" checked={originals} onChange={() => choose({ originals: !originals })} />
-        Keep the locations in photos and videos
-      </label>
-      {sentBytes !== undefined && <progress aria-label="Uploading" value={sentBytes} max={plan.value?.bytes} />}
+      {!isCollection && (
+        <small>
+          {follows
+            ? 'Whatever is saved in its place is published without asking you.'
+            : 'The link shows this version. You can update it under Links.'}
+        </small>
+      )}
+      {sentBytes !== undefined && <progress aria-label="Uploading" value={sentBytes} max={review.lists?.[0].list.bytes} />}
     </Form>
   );
 }
 
-function Summary({ files, bytes, paths, hidden }: Created) {
-  return (
-    <div class="share-summary">
-      <strong>Anyone with the link can see {count(files, 'file')} ({size(bytes)}):</strong>
-      <ul>{paths.slice(0, LISTED_MAX).map((path) => <li key={path}>{path}</li>)}</ul>
-      {files > LISTED_MAX && <small>and {(files - LISTED_MAX).toLocaleString()} more</small>}
-      <small>{hidden > 0 && 'Hidden files are left out. '}An encrypted copy goes to your cloud storage.</small>
-    </div>
-  );
-}
-
-function LinkResult({ created: { link, omitted }, close }: { created: Created; close(): void }) {
+export function LinkResult({ link, omitted, close }: Pick<Created, 'link' | 'omitted'> & { close(): void }) {
   const url = link?.url ?? '';
   const hint = `It works any number of times until ${dateTime(link?.expires_ms ?? 0)}. Revoke it under Links.`;
   return (
@@ -128,7 +127,7 @@ function LinkResult({ created: { link, omitted }, close }: { created: Created; c
       {omitted.length > 0 && (
         <Notice tone="warn">
           The link lacks {count(omitted.length, 'file')}:
-          <ul>{omitted.slice(0, LISTED_MAX).map(({ path, reason }) => <li key={path}>{path}: {reason}</li>)}</ul>
+          <Lines lines={omitted.map(({ path, reason }) => `${path}: ${reason}`)} />
         </Notice>
       )}
       <div class="actions end">

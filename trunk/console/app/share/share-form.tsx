@@ -11,23 +11,26 @@ import { toast } from '../ui/dialog.js';
 import { type Invite, InviteResult, RoleField, appAddress, createInvite } from './invite.tsx';
 import { type Member, listText, otherReaders } from './people.ts';
 import { type Place, canWrite, placeOf } from './places.ts';
+import { Leaving, Lines, type Review, Staying } from './review.tsx';
 
 /** Leaves room for a number within the pod's limit for the name of a space. */
 const NAME_BYTES_MAX = 56;
-const LISTED_MAX = 6;
 
 type Props = Parent<{
   title: string;
   spaces: Space[];
-  /** One line for each item. */
-  items: string[];
-  /** Sends one item. A retry continues with the item that failed. */
-  send(to: Place, index: number): Promise<unknown>;
+  /** One line for each document that is sent. */
+  items?: string[];
+  /** The files that are sent. */
+  review?: Review;
+  /** Sends everything. It is called again after a failure, and must then continue. */
+  send(to: Place, onProgress: (done: number, total: number) => void): Promise<unknown>;
   onSent?(to: Place): void;
   close(): void;
 }>;
 
-export function ShareForm({ title, spaces, items, send, onSent, close, children }: Props) {
+export function ShareForm(props: Props) {
+  const { title, spaces, items = [], review, send, onSent, close, children } = props;
   const context = usePod();
   const { backend, monitor, signal } = context;
   const writable = spaces.filter(canWrite);
@@ -35,7 +38,8 @@ export function ShareForm({ title, spaces, items, send, onSent, close, children 
   const canCreate = backend.methods.has('peer.list') || monitor.status.devices.length > 1;
   const [space, setSpace] = useState(canCreate ? undefined : writable.at(0));
   const [role, setRole] = useState<Member['role']>('writer');
-  const [sent, setSent] = useState(0);
+  const [progress, setProgress] = useState<{ value: number; max: number }>();
+  const hasSent = Boolean(progress?.value);
   const [invite, setInvite] = useState<Invite>();
   const created = useRef<Space | undefined>(undefined);
   const address = useLoad(async () => (await appAddress(context)) ?? null, []);
@@ -44,10 +48,10 @@ export function ShareForm({ title, spaces, items, send, onSent, close, children 
     const request = { name, member_name: monitor.status.identity?.name };
     const { id } = space ?? (created.current ??= await backend.call('space.create', request));
     const to = await placeOf(backend, id);
-    for (let index = sent; index < items.length; setSent(++index)) {
+    await send(to, (value, max) => {
       signal.throwIfAborted();
-      await send(to, index);
-    }
+      setProgress({ value, max });
+    });
     onSent?.(to);
     if (!space) setInvite(await createInvite(context, id, { role }));
     await monitor.refresh();
@@ -58,10 +62,10 @@ export function ShareForm({ title, spaces, items, send, onSent, close, children 
   if (invite) return <InviteResult invite={invite} close={close} />;
   if (!canCreate && !space) return <p>To share, first create an account under More.</p>;
   return (
-    <Form submit="Share" onSubmit={share} onCancel={close}>
+    <Form submit="Share" isWaiting={review && !review.isReady} onSubmit={share} onCancel={close}>
       <Field label="Share with">
         <select
-          disabled={sent > 0}
+          disabled={hasSent}
           onChange={(event) => setSpace(spaces.find(({ id }) => id === event.currentTarget.value))}
         >
           {canCreate && <option value="">Someone new, by link</option>}
@@ -73,7 +77,8 @@ export function ShareForm({ title, spaces, items, send, onSent, close, children 
         </select>
       </Field>
       {!space && <RoleField initial={role} onChange={setRole} />}
-      <Summary space={space} items={items} />
+      <Summary {...{ space, items, review }} />
+      {review && <Staying review={review} disabled={hasSent} />}
       {space && space.invites.length > 0 && (
         <Notice tone="warn">
           An invite to {space.name} is open until{' '}
@@ -88,26 +93,20 @@ export function ShareForm({ title, spaces, items, send, onSent, close, children 
           with HTTPS under Devices.
         </Notice>
       )}
-      {sent > 0 && <progress aria-label="Sharing" value={sent} max={items.length} />}
+      {hasSent && <progress aria-label="Sharing" {...progress} />}
     </Form>
   );
 }
 
-function Summary({ space, items }: { space?: Space; items: string[] }) {
+function Summary({ space, items, review }: { space?: Space; items: string[]; review?: Review }) {
   const who = space
     ? listText([...otherReaders(space), `anyone who joins ${space.name} later`])
     : 'the person who opens your link';
-  const rows = items.map((item, at) => <li key={at}>{item}</li>);
   return (
     <div class="share-summary">
       <strong>This goes to {who}:</strong>
-      <ul>{rows.slice(0, LISTED_MAX)}</ul>
-      {rows.length > LISTED_MAX && (
-        <details>
-          <summary>and {(rows.length - LISTED_MAX).toLocaleString()} more</summary>
-          <ul>{rows.slice(LISTED_MAX)}</ul>
-        </details>
-      )}
+      {items.length > 0 && <Lines lines={items} />}
+      {review && <Leaving review={review} />}
       <small>Earlier versions and everything else stay private.</small>
       {space && space.role !== 'owner' && <small>Only an owner can stop sharing it.</small>}
     </div>
