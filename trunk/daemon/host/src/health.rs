@@ -16,6 +16,9 @@ use rhizome_node::order::RESTORED_NOTE;
 use std::path::Path;
 use std::time::Duration;
 
+/// Each record below this prefix stands for a damaged link. `trunk/sites/links` writes them.
+pub const LINK_DAMAGE: &str = "link-damage/";
+
 const LAST_BACKUP: &str = "last-backup";
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
@@ -57,6 +60,7 @@ pub async fn check(node: &Node) -> HostHealth {
             named("disk", Ok(disk(node))),
             named("capacity", Ok(capacity(node))),
             named("tenants", tenant_data(node)),
+            named("links", links(node)),
             named("confirmation", Ok(order)),
             named("certificates", certificates(node).map(|all| expiry(&all, clock::now_ms()))),
             named("backup", backup(node)),
@@ -187,6 +191,18 @@ fn tenant_data(node: &Node) -> Result<Finding, ApiError> {
         None => format!("{served} served, {faults}"),
     };
     Ok((level(unserved > 0, damaged > 0), message, "rhizome admin tenant list"))
+}
+
+fn links(node: &Node) -> Result<Finding, ApiError> {
+    let keys = records::list(node, LINK_DAMAGE)?;
+    let ids =
+        Vec::from_iter(keys.iter().filter_map(|key| Some(key.rsplit_once('/')?.1.to_owned())));
+    let message = match ids.len() {
+        0 => "No link is known to be damaged".to_owned(),
+        _ => format!("Corrupt or missing blocks in: {}", some_of(&ids)),
+    };
+    let action = "check the storage; each owner's pod repairs its links when it connects";
+    Ok((level(false, !ids.is_empty()), message, action))
 }
 
 async fn order(node: &Node) -> Finding {

@@ -11,6 +11,8 @@ use std::fmt;
 
 pub(crate) const STREAM: u8 = 33;
 
+const VERSION: u64 = 2;
+
 /// The names of this many blocks fit one frame.
 pub(crate) const BLOCKS_MAX: u64 = 65_536;
 
@@ -88,16 +90,27 @@ pub(crate) fn total<'a>(blocks: impl IntoIterator<Item = &'a BlockName>) -> u64 
 #[derive(Deserialize, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Request {
-    /// Deletes the tenant's expired links, and returns the others as [`Status`].
-    List,
+    /// Deletes the tenant's links that have expired both by the host's clock and by the device's
+    /// `now_ms`, and returns the others as [`Status`].
+    List { now_ms: u64 },
     /// Registers an empty link, or changes the terms of an incomplete one. Returns [`Created`].
-    Create { seed: Key, lifetime_s: u64, traffic_bytes_max: u64 },
+    Create {
+        seed: Key,
+        lifetime_s: u64,
+        traffic_bytes_max: u64,
+        /// The original expiry of a link that the host has lost. It replaces `lifetime_s`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        expires_ms: Option<u64>,
+    },
     /// Returns [`Planned`].
     Plan { id: LinkId, blocks: BTreeSet<BlockName> },
     /// Stores the blocks that follow the line.
     Put { id: LinkId, blocks: Vec<BlockName>, is_listing: bool },
     /// Serves `head` if all `blocks` are stored, and deletes all others. Returns [`Status`].
     Commit { id: LinkId, blocks: BTreeSet<BlockName>, head: String, revision: String },
+    /// Returns `null`, followed by the head or by `block`, whatever the link's state. It counts no
+    /// traffic. It fails with `DAMAGED` if the host has no intact copy.
+    Read { id: LinkId, block: Option<BlockName> },
     /// Stops serving a link, and deletes it.
     Revoke { id: LinkId },
 }
@@ -110,6 +123,7 @@ pub(crate) struct Created {
 
 #[derive(Deserialize, Serialize)]
 pub(crate) struct Planned {
+    /// It includes the damaged ones, which `Put` replaces.
     pub(crate) missing: BTreeSet<BlockName>,
     pub(crate) free_bytes: u64,
     /// That of the head which is being served.
@@ -129,6 +143,8 @@ pub(crate) struct Status {
     pub(crate) stored_bytes: u64,
     pub(crate) served_bytes: u64,
     pub(crate) traffic_bytes_max: u64,
+    /// How many blocks are known to be damaged or missing. `Plan`, `Put` and `Commit` repair them.
+    pub(crate) damaged: u64,
 }
 
 impl Status {
@@ -148,7 +164,7 @@ impl Status {
 }
 
 pub(crate) fn to_frame(body: &impl Serialize, blocks: &[u8]) -> Vec<u8> {
-    [json!({"v": 1, "body": body}).to_string().as_bytes(), b"\n", blocks].concat()
+    [json!({"v": VERSION, "body": body}).to_string().as_bytes(), b"\n", blocks].concat()
 }
 
 pub(crate) fn from_frame<T: DeserializeOwned>(frame: &[u8]) -> Result<(T, &[u8]), ApiError> {
@@ -159,7 +175,27 @@ pub(crate) fn from_frame<T: DeserializeOwned>(frame: &[u8]) -> Result<(T, &[u8])
     }
     let mut parts = frame.splitn(2, |byte| *byte == b'\n');
     match serde_json::from_slice(parts.next().unwrap_or_default()) {
-        Ok(Line { v: 1, body }) => Ok((body, parts.next().unwrap_or_default())),
+        Ok(Line { v: VERSION, body }) => Ok((body, parts.next().unwrap_or_default())),
         _ => Err(ApiError::new(Problem::PEER_VERSION, "unknown message about a link")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::Value;
+
+    #[test]
+    fn requests_of_version_2_are_read_and_others_are_refused() {
+        let stored = include_str!("../fixtures/requests-v2.json");
+        for body in serde_json::from_str::<Vec<Value>>(stored).unwrap() {
+            let frame = to_frame(&body, b"\nblocks");
+            let (request, blocks) = from_frame::<Request>(&frame).unwrap();
+            assert_eq!((json!(request), blocks), (body, &b"\nblocks"[..]));
+        }
+        for (version, is_read) in [(1, false), (2, true), (3, false)] {
+            let frame = json!({"v": version, "body": {"list": {"now_ms": 1}}}).to_string();
+            assert_eq!(from_frame::<Request>(frame.as_bytes()).is_ok(), is_read);
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! The host's record of one link.
 
 use super::traffic;
-use crate::protocol::{LinkId, Status};
+use crate::protocol::{LIFETIME_S_MAX, LinkId, Status};
 use rhizome_api::link::LinkState;
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
@@ -58,6 +58,12 @@ impl Entry {
         self.expires_ms <= clock::now_ms()
     }
 
+    /// Both clocks must agree, because either may have jumped ahead.
+    pub(super) fn may_be_deleted(&self, host_ms: u64, device_ms: u64) -> bool {
+        self.expires_ms <= host_ms.min(device_ms)
+    }
+
+    /// Its `damaged` is zero: other records hold the damage.
     pub(super) fn status(&self, node: &Node, id: &LinkId, stored_bytes: u64) -> Status {
         let served_bytes = traffic::served(node, id, self.served_bytes);
         let state = match self {
@@ -77,6 +83,37 @@ impl Entry {
             stored_bytes,
             served_bytes,
             traffic_bytes_max: self.traffic_bytes_max,
+            damaged: 0,
         }
+    }
+}
+
+/// When a link that is registered at `now_ms` expires. `None` if it already has.
+pub(super) fn expiry_ms(now_ms: u64, lifetime_s: u64, original_ms: Option<u64>) -> Option<u64> {
+    let after = |seconds: u64| now_ms + seconds.min(LIFETIME_S_MAX) * 1000;
+    match original_ms {
+        Some(original_ms) => (original_ms > now_ms).then(|| original_ms.min(after(u64::MAX))),
+        None => Some(after(lifetime_s)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_link_that_is_registered_again_keeps_its_expiry() {
+        assert_eq!(expiry_ms(5000, 60, None), Some(65_000));
+        assert_eq!(expiry_ms(5000, 60, Some(7000)), Some(7000));
+        assert_eq!(expiry_ms(5000, 60, Some(5000)), None);
+        assert_eq!(expiry_ms(0, 60, Some(u64::MAX)), Some(LIFETIME_S_MAX * 1000));
+        assert_eq!(expiry_ms(0, u64::MAX, None), Some(LIFETIME_S_MAX * 1000));
+    }
+
+    #[test]
+    fn one_clock_that_is_ahead_deletes_no_link() {
+        let entry = Entry { expires_ms: 5000, ..Entry::default() };
+        assert!(!entry.may_be_deleted(9000, 4999) && !entry.may_be_deleted(4999, 9000));
+        assert!(entry.may_be_deleted(5000, 5000));
     }
 }

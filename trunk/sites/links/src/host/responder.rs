@@ -1,11 +1,11 @@
 //! Handles the link requests of a tenant's devices.
 
-use super::entry::Entry;
+use super::audit::{Audit, damaged_links};
+use super::entry::{Entry, expiry_ms};
 use super::store::Store;
-use super::web;
+use super::{scrub, web};
 use crate::protocol::{
-    BLOCKS_MAX, BlockName, Created, LIFETIME_S_MAX, LinkId, Planned, Request, Status, from_frame,
-    to_frame, total,
+    BLOCKS_MAX, BlockName, Created, LinkId, Planned, Request, Status, from_frame, to_frame, total,
 };
 use rhizome_api::{ApiError, Problem};
 use rhizome_home::clock;
@@ -25,6 +25,9 @@ const HEAD_BYTES_MAX: usize = 1024;
 /// How far listings may exceed the quota, so that a full tenant can still take files out of a link.
 const OVERDRAFT_BYTES: u64 = 16 << 20;
 
+/// How many stored blocks a plan reads, besides those that were corrupt. The scrub reads the rest.
+const PLAN_READS_MAX: usize = 32;
+
 /// Serves one request.
 pub(crate) async fn serve(node: Node, stream: PeerStream) {
     let PeerStream { identity, device, mut sender, mut receiver } = stream;
@@ -36,8 +39,11 @@ pub(crate) async fn serve(node: Node, stream: PeerStream) {
             store.locked(|| Responder { store, tenant: &identity }.perform(request, blocks))
         });
     // Causes can name the host's files.
-    let result = result.map_err(|error| ApiError { causes: Vec::new(), ..error });
-    if sender.send(&to_frame(&result, &[])).await.is_ok() {
+    let frame = match result.map_err(|error| ApiError { causes: Vec::new(), ..error }) {
+        Ok((body, bytes)) => to_frame(&Ok::<_, ApiError>(body), &bytes),
+        Err(error) => to_frame(&Err::<Value, _>(error), &[]),
+    };
+    if sender.send(&frame).await.is_ok() {
         // The device reports a lost response.
         let _ = sender.finish().await;
     }
@@ -49,12 +55,13 @@ struct Responder<'a> {
 }
 
 impl Responder<'_> {
-    fn perform(&self, request: Request, bytes: &[u8]) -> Result<Value, ApiError> {
-        Ok(match request {
-            Request::List => json!(self.list()?),
-            Request::Create { seed, lifetime_s, traffic_bytes_max } => {
+    /// Returns the response's body, and the bytes that follow it.
+    fn perform(&self, request: Request, bytes: &[u8]) -> Result<(Value, Vec<u8>), ApiError> {
+        let body = match request {
+            Request::List { now_ms } => json!(self.list(now_ms)?),
+            Request::Create { seed, lifetime_s, traffic_bytes_max, expires_ms } => {
                 let id = LinkId::of(&self.store.tenant.to_string(), seed);
-                json!(self.create(&id, lifetime_s, traffic_bytes_max)?)
+                json!(self.create(&id, lifetime_s, expires_ms, traffic_bytes_max)?)
             }
             Request::Plan { id, blocks } => json!(self.plan(&id, &blocks)?),
             Request::Put { id, blocks, is_listing } => {
@@ -63,15 +70,27 @@ impl Responder<'_> {
             Request::Commit { id, blocks, head, revision } => {
                 json!(self.commit(&id, &blocks, &head, &revision)?)
             }
+            Request::Read { id, block } => {
+                return Ok((Value::Null, self.read(&id, block.as_ref())?));
+            }
             Request::Revoke { id } => self.store.delete(&id).map(|()| Value::Null)?,
-        })
+        };
+        Ok((body, Vec::new()))
     }
 
-    fn list(&self) -> Result<Vec<Status>, ApiError> {
-        let mut links = Vec::new();
+    fn list(&self, device_ms: u64) -> Result<Vec<Status>, ApiError> {
+        let (mut links, damaged) = (Vec::new(), damaged_links(self.store)?);
         for (id, stored_bytes) in self.store.usage()? {
-            match self.store.entry(&id)?.filter(|entry| !entry.is_expired()) {
-                Some(entry) => links.push(entry.status(self.store.node, &id, stored_bytes)),
+            let entry = match self.store.entry(&id) {
+                // Such a link is lost, and its owner's pod registers it again.
+                Err(error) if error.id == Problem::DAMAGED.id => None,
+                entry => entry?,
+            };
+            match entry.filter(|entry| !entry.may_be_deleted(clock::now_ms(), device_ms)) {
+                Some(entry) => links.push(Status {
+                    damaged: damaged.get(&id).copied().unwrap_or(0),
+                    ..entry.status(self.store.node, &id, stored_bytes)
+                }),
                 None => self.store.delete(&id)?,
             }
         }
@@ -80,7 +99,13 @@ impl Responder<'_> {
         Ok(links)
     }
 
-    fn create(&self, id: &LinkId, lifetime_s: u64, traffic: u64) -> Result<Created, ApiError> {
+    fn create(
+        &self,
+        id: &LinkId,
+        lifetime_s: u64,
+        original_ms: Option<u64>,
+        traffic: u64,
+    ) -> Result<Created, ApiError> {
         let (store, node) = (self.store, self.store.node);
         rhizome_host::signup::require_invited(node, &self.tenant.home, "links")?;
         let (origin, usage) = (web::origin(node, &self.tenant.home)?, store.usage()?);
@@ -91,25 +116,31 @@ impl Responder<'_> {
         if self.free_bytes(false) == 0 {
             return Err(ApiError::new(Problem::QUOTA, "the quota on the host is used up"));
         }
-        store.charge(id, |bytes| bytes.or(Some(0)))?;
         let now_ms = clock::now_ms();
+        let expires_ms = expiry_ms(now_ms, lifetime_s, original_ms).ok_or_else(|| {
+            ApiError::new(Problem::PRECONDITION, "the link has expired by the host's clock")
+        })?;
+        store.charge(id, |bytes| bytes.or(Some(0)))?;
         let entry = records::update(node, &Entry::key(id), |old: Option<Entry>| {
             let mut entry = old.unwrap_or_default();
             if entry.head.is_some() {
                 return Err(ApiError::new(Problem::ABORTED, "another device completed the link"));
             }
             (entry.tenant, entry.traffic_bytes_max) = (store.tenant.to_string(), traffic);
-            entry.created_ms = now_ms;
-            entry.expires_ms = now_ms + lifetime_s.min(LIFETIME_S_MAX) * 1000;
+            (entry.created_ms, entry.expires_ms) = (now_ms, expires_ms);
             Ok((entry.clone(), entry))
         })?;
         Ok(Created { origin, status: entry.status(node, id, 0) })
     }
 
     fn plan(&self, id: &LinkId, blocks: &BTreeSet<BlockName>) -> Result<Planned, ApiError> {
-        let (entry, stored) = (self.live(id)?, self.store.blocks(id)?);
-        self.store.charge(id, |_| Some(total(&stored)))?;
-        let (missing, free_bytes) = (blocks - &stored, self.free_bytes(false));
+        let (entry, audit) = (self.live(id)?, Audit { store: self.store, id });
+        let mut suspects = audit.damage()?.corrupt().clone();
+        suspects.extend(blocks.iter().take(PLAN_READS_MAX).cloned());
+        let usable = audit.run(&entry, &suspects)?;
+        // Corrupt blocks are not charged, so that their replacements fit the quota.
+        self.store.charge(id, |_| Some(total(&usable)))?;
+        let (missing, free_bytes) = (blocks - &usable, self.free_bytes(false));
         Ok(Planned { missing, free_bytes, revision: entry.revision })
     }
 
@@ -146,8 +177,9 @@ impl Responder<'_> {
         if head.len() + revision.len() > HEAD_BYTES_MAX || blocks.len() as u64 > BLOCKS_MAX {
             return Err(ApiError::new(Problem::TOO_LARGE, "the link is too large for this host"));
         }
-        let (node, _, stored) = (self.store.node, self.live(id)?, self.store.blocks(id)?);
-        if !blocks.is_subset(&stored) {
+        let (node, audit) = (self.store.node, Audit { store: self.store, id });
+        let (entry, damage) = (self.live(id)?, audit.damage()?);
+        if !blocks.is_subset(&audit.run(&entry, damage.corrupt())?) {
             let message = "the host lacks blocks of the link, which another device has changed";
             return Err(ApiError::new(Problem::ABORTED, message));
         }
@@ -155,10 +187,24 @@ impl Responder<'_> {
         Entry::change(node, id, |entry| {
             (entry.head, entry.revision) = (Some(head.to_owned()), String::new());
         })?;
-        self.store.remove(id, &Vec::from_iter(stored.difference(blocks)))?;
+        let unused = &self.store.blocks(id)? - blocks;
+        self.store.remove(id, &Vec::from_iter(&unused))?;
+        audit.commit(head, blocks)?;
         self.store.charge(id, |_| Some(total(blocks)))?;
         let entry = Entry::change(node, id, |entry| revision.clone_into(&mut entry.revision))?;
         Ok(entry.status(node, id, total(blocks)))
+    }
+
+    fn read(&self, id: &LinkId, block: Option<&BlockName>) -> Result<Vec<u8>, ApiError> {
+        let entry = self.store.entry(id)?.ok_or_else(|| crate::unknown(id.as_str()))?;
+        let bytes = match block {
+            Some(name) => scrub::read(self.store, id, name)?.ok(),
+            None if (Audit { store: self.store, id }).damage()?.is_head_corrupt() => None,
+            None => entry.head.map(String::into_bytes),
+        };
+        bytes.ok_or_else(|| {
+            ApiError::new(Problem::DAMAGED, "the host's copy of the link is damaged")
+        })
     }
 
     fn live(&self, id: &LinkId) -> Result<Entry, ApiError> {

@@ -1,8 +1,10 @@
 //! A tenant's link blocks in the host's records, and their charge to its quota. All calls block.
 
+use super::audit::Audit;
 use super::entry::Entry;
+use super::integrity::Stored;
 use crate::protocol::{BlockName, LinkId};
-use rhizome_api::ApiError;
+use rhizome_api::{ApiError, Problem};
 use rhizome_home::IdentityHome;
 use rhizome_home::blocking::{block_in_place, lock};
 use rhizome_host::records;
@@ -11,6 +13,7 @@ use rhizome_node::Node;
 use rhizome_node::quota::set_link_bytes;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::sync::Mutex;
 
 /// Tenants share these by their ids. A local lock suffices: one node at a time serves a tenant.
@@ -81,15 +84,45 @@ impl Store<'_> {
         Ok(keys.iter().filter_map(|key| key[prefix.len()..].to_owned().try_into().ok()).collect())
     }
 
-    pub(super) fn get(self, id: &LinkId, name: &BlockName) -> Result<Option<Vec<u8>>, ApiError> {
+    pub(super) fn get(self, id: &LinkId, name: &BlockName) -> Result<Stored, ApiError> {
         let key = self.block_prefix(id) + name.as_str();
-        Ok(records::perform("read", &key, || self.node.records().get(&key))?.map(|it| it.bytes))
+        records::perform("read", &key, || match self.node.records().get(&key) {
+            Ok(found) => Ok(found.map_or(Stored::Missing, |it| Stored::decode(name, it.bytes))),
+            Err(error) if is_unreadable(&error) => Ok(Stored::Corrupt),
+            Err(error) => Err(error),
+        })
     }
 
+    /// Replaces a stored block unless it is known to be intact.
     pub(super) fn put(self, id: &LinkId, blocks: &[(&BlockName, &[u8])]) -> Result<(), ApiError> {
         records::each(self.node, blocks, |(name, bytes)| {
-            let key = self.block_prefix(id) + name.as_str();
-            records::perform("write", &key, || self.node.records().create(&key, bytes)).map(drop)
+            let (key, record) =
+                (self.block_prefix(id) + name.as_str(), Stored::encode(name, bytes));
+            let create = || self.node.records().create(&key, &record);
+            let created = records::perform("write", &key, create);
+            if matches!(created, Ok(Some(_))) {
+                return Ok(());
+            }
+            match self.get(id, name)? {
+                Stored::Intact(_) | Stored::Missing => created.map(drop),
+                Stored::Unchecked(_) | Stored::Corrupt => {
+                    records::delete(self.node, &key)?;
+                    records::perform("write", &key, create).map(drop)
+                }
+            }
+        })
+    }
+
+    /// Upgrades a block of version 1, unless it is replaced or deleted meanwhile.
+    pub(super) fn add_checksum(self, id: &LinkId, name: &BlockName) -> Result<(), ApiError> {
+        let (key, records) = (self.block_prefix(id) + name.as_str(), self.node.records());
+        records::perform("write", &key, || {
+            if let Some(old) = records.get(&key)?
+                && let Stored::Unchecked(block) = Stored::decode(name, old.bytes)
+            {
+                records.replace(&key, &old.version, &Stored::encode(name, &block))?;
+            }
+            Ok(())
         })
     }
 
@@ -100,9 +133,14 @@ impl Store<'_> {
 
     /// Deletes the entry first, which ends all downloads and needs no free disk space.
     pub(super) fn delete(self, id: &LinkId) -> Result<(), ApiError> {
-        if self.entry(id)?.is_some() {
+        let is_own = match self.entry(id) {
+            Err(error) if error.id == Problem::DAMAGED.id => self.usage()?.contains_key(id),
+            entry => entry?.is_some(),
+        };
+        if is_own {
             records::delete(self.node, &Entry::key(id))?;
         }
+        Audit { store: self, id }.delete()?;
         self.remove(id, &Vec::from_iter(&self.blocks(id)?))?;
         self.charge(id, |_| None)
     }
@@ -122,4 +160,10 @@ pub(crate) fn delete_all(node: &Node, tenant: &IdentityId) -> Result<(), ApiErro
         store.usage()?.keys().try_for_each(|id| store.delete(id))?;
         records::delete(node, &store.usage_key())
     })
+}
+
+/// Whether a record's bytes are bad, unlike an outage. A bad sector fails with `EIO`.
+fn is_unreadable(error: &io::Error) -> bool {
+    const EIO: i32 = 5;
+    error.kind() == io::ErrorKind::InvalidData || cfg!(unix) && error.raw_os_error() == Some(EIO)
 }

@@ -1,8 +1,9 @@
 //! What visitors fetch below `/link/`: the viewer, a link's head, and its blocks.
 
 use super::entry::Entry;
+use super::integrity::Stored;
 use super::store::Store;
-use super::traffic;
+use super::{scrub, traffic};
 use crate::protocol::{BlockName, LinkId};
 use axum::Router;
 use axum::extract::{Path, State};
@@ -167,7 +168,11 @@ fn read(
     }
     // A head is not counted, or the id alone would be enough to use up the cap.
     let Some(block) = block else { return Ok(Ok(entry.head.unwrap_or_default().into_bytes())) };
-    let Some(bytes) = store.get(id, block)? else { return Ok(Err(StatusCode::NOT_FOUND)) };
+    let bytes = match scrub::read(store, id, block)? {
+        Ok(bytes) => bytes,
+        Err(Stored::Missing) => return Ok(Err(StatusCode::NOT_FOUND)),
+        Err(_) => return Ok(Err(StatusCode::SERVICE_UNAVAILABLE)),
+    };
     traffic::add(node, id, entry.served_bytes, bytes.len() as u64);
     rhizome_host::site_traffic::add(node, *store.tenant, bytes.len() as u64);
     Ok(Ok(bytes))
