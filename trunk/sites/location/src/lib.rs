@@ -27,10 +27,6 @@ pub use source::Source;
 use patches::Edits;
 use source::File;
 
-/// Rises whenever [`plan`] removes more than before. A stored copy that was cleaned under an
-/// earlier number must be made again.
-pub const REVISION: u32 = 2;
-
 /// How much of a file decides its format.
 const START_BYTES: u64 = 4096;
 
