@@ -20,9 +20,9 @@ const replace = (text, all) =>
 const splice = (text, all) =>
   all.reduce((points, it) => points.toSpliced(it.at, it.delete, ...it.insert), [...text]).join('');
 
-function indexOf(all) {
+function indexOf(all, vaults) {
   const index = new notes.LinkIndex();
-  for (const [path, { space, ...fields }] of Object.entries(all)) index.put(notes.entryOf({ path, fields }, space));
+  for (const [path, { space, ...fields }] of Object.entries(all)) index.put(notes.entryOf({ path, fields }, space, vaults));
   return index;
 }
 
@@ -70,18 +70,54 @@ test('links prefer near files, ignore case, know aliases and stay in their space
   assert.equal(resolve({ file: '', space: 's' }), '- - - - shared -');
 });
 
+const [HOME, WORK] = ['ab', 'cd'].map((it) => it.repeat(16));
+const VAULTS = [{ id: HOME, name: 'Home', isFirst: true }, { id: WORK, name: 'Work', isFirst: false }];
+
+test('a note is in a vault only if it was put there', () => {
+  const vaultOf = (id, fields, vaults = VAULTS) => notes.entryOf({ path: `notes/${id}`, fields }, undefined, vaults).vault;
+  assert.equal(vaultOf('a', { path: 'Soup.md' }), undefined);
+  assert.equal(vaultOf('a', { vault: true }), HOME);
+  assert.equal(vaultOf(`vault-${WORK}-a`, { vault: true }), WORK);
+  assert.equal(vaultOf(`vault-${WORK}-a`, { inVault: HOME }), HOME);
+  assert.equal(vaultOf(`vault-${WORK}-a`, { inVault: false, vault: true }), undefined);
+  assert.equal(vaultOf(`vault-${WORK}-a`, { vault: true }, VAULTS.slice(0, 1)), undefined, 'its vault was deleted');
+});
+
 test('each vault has its own names, and is listed apart', () => {
-  const id = 'ab'.repeat(16);
-  const [work, memo] = [`notes/vault-${id}-1`, `notes/vault-${id}-2`];
-  const index = indexOf({ 'notes/1': { path: 'Plan.md' }, [work]: { path: 'Plan.md' }, [memo]: { path: 'Memo.md' } });
-  const resolve = (path) => ['Plan', 'Memo'].map((name) => index.resolve({ path, file: '' }, name)?.path);
-  assert.deepEqual([resolve('notes/2'), resolve(memo)], [['notes/1', undefined], [work, memo]]);
+  const [work, memo] = [`notes/vault-${WORK}-1`, `notes/vault-${WORK}-2`];
+  const all = { 'notes/1': { path: 'Plan.md', vault: true }, [work]: { path: 'Plan.md' }, [memo]: { path: 'Memo.md' } };
+  const index = indexOf({ ...all, 'notes/2': { title: 'Loose' }, 'notes/3': { title: 'Memo', trashed: true } }, VAULTS);
+  const resolve = (path) => ['Plan', 'Memo', 'Loose'].map((name) => index.resolve({ path, file: '' }, name)?.path);
+  assert.deepEqual(resolve('notes/1'), ['notes/1', undefined, 'notes/2']);
+  assert.deepEqual(resolve(memo), [work, memo, 'notes/2']);
+  assert.deepEqual(resolve('notes/2'), ['notes/1', memo, 'notes/2']);
   assert.deepEqual(['notes/1', work].map((path) => index.isTaken('Memo.md', { path })), [false, true]);
-  const split = (view, known) => notes.splitVaults(index.entries, view, new Map(known));
-  const known = [[id, { name: 'Work' }]];
-  assert.deepEqual(split({ folder: '' }, known).vaults, [{ id, name: 'Work', size: 2 }]);
-  assert.equal(split({ folder: '', vault: id }, known).entries.length, 2);
-  assert.equal(split({ folder: '' }, []).entries.length, 3, 'the notes of a deleted vault stay listed');
+  const split = (view) => notes.splitVaults(index.entries, view, new Map(VAULTS.map((it) => [it.id, it])));
+  assert.deepEqual(split({ folder: '' }).vaults.map(({ name, size }) => `${name} ${size}`), ['Home 1', 'Work 2']);
+  assert.deepEqual(split({ folder: '' }).entries.map(({ path }) => path), ['notes/2']);
+  assert.equal(split({ folder: '', vault: WORK }).entries.length, 2);
+});
+
+test('a note that is shared in place is one note among those of its owner', () => {
+  const [plan, gear] = [1, 2].map((id) => `notes/vault-${WORK}-${id}`);
+  const [copy, body] = [{ path: 'notes/copy', space: 's' }, '[[Gear]]'];
+  const index = indexOf(
+    {
+      [plan]: { path: 'Trip/Plan.md', body, properties: { aliases: ['Tour'] } },
+      [gear]: { path: 'Trip/Gear.md', body: '[[Tour]]' },
+      [copy.path]: { title: 'Renamed', body, space: 's' },
+      'notes/theirs': { title: 'Theirs', body, space: 's' },
+    },
+    VAULTS,
+  );
+  index.setPairs([{ original: { path: plan }, copy }]);
+  const sources = (address) => index.backlinks(address).map(({ entry }) => entry.path);
+  assert.deepEqual([sources(copy), sources({ path: gear })], [[gear], [copy.path]]);
+  assert.equal(index.nameFor(index.get({ path: gear }), index.get(copy)), 'Plan');
+  const listed = () => notes.contentsOf(index.entries, { folder: 'Trip' }).notes.map(({ path }) => path);
+  assert.deepEqual(listed(), [gear, copy.path]);
+  index.remove(copy);
+  assert.deepEqual(listed(), [gear, plan]);
 });
 
 test('links follow a file or directory that moves', () => {

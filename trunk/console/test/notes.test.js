@@ -50,7 +50,7 @@ async function tick({ tab, fileHas }) {
 }
 
 async function rename({ tab, vault, read, fileHas }) {
-  await tab.click('Folders', /^kitchen/);
+  await tab.click('Folders', /^Vault/, /^kitchen/);
   await editNote(tab, /^Soup/);
   await tab.fill({ Title: 'Stew' });
   await tab.field('Title').press('Enter');
@@ -70,6 +70,8 @@ async function write({ tab, pod, fileHas }) {
   const { keyboard } = tab.page;
   await tab.click('Recent', 'New note', 'Done');
   await tab.sees('No note open');
+  await tab.click('Folders', /^Vault/);
+  await tab.root.getByRole('heading', { name: 'Vault' }).waitFor();
   await tab.click('New note');
   await tab.fill({ Title: 'Plan' });
   await keyboard.type('\n- a\n');
@@ -95,7 +97,8 @@ async function write({ tab, pod, fileHas }) {
 
 async function survive({ tab, pod, read, fileHas }) {
   const [{ page }, profile] = [tab, tab.page.context()];
-  await pod.run('data', 'set', 'notes/tea', 'title=Tea', 'body=green tea\n');
+  const tea = `notes/vault-${(await pod.ask('files.folders')).folders[0].id}-tea`;
+  await pod.run('data', 'set', tea, 'title=Tea', 'body=green tea\n');
   await tab.click(/^Tea/);
   await page.getByRole('article').getByText('green tea').waitFor();
   await tab.click('Edit');
@@ -109,7 +112,7 @@ async function survive({ tab, pod, read, fileHas }) {
   const url = page.url();
   page.once('dialog', (dialog) => dialog.accept());
   await page.goto('about:blank');
-  await pod.run('data', 'update', 'notes/tea', 'body=black tea\n');
+  await pod.run('data', 'update', tea, 'body=black tea\n');
   await profile.setOffline(false);
   await page.goto(url);
   await fileHas('Tea.md', 'honey');
@@ -120,7 +123,7 @@ async function survive({ tab, pod, read, fileHas }) {
   await other.page.goto(url);
   await typeOffline(other, ', lemon');
   await other.page.close();
-  await pod.run('data', 'delete', 'notes/tea');
+  await pod.run('data', 'delete', tea);
   await profile.setOffline(false);
   await tab.sees('The note was deleted. Your text is saved as a copy');
   await tab.click('Tea (my copy)');

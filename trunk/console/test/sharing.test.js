@@ -62,7 +62,7 @@ async function tick({ ana, fileHas }) {
 
 async function share({ ana, ben }) {
   const form = await ana.openDialog('Share', 'Share Shopping');
-  await form.sees('Shopping, with map.svg');
+  for (const text of ['Shopping.md (', 'map.svg (']) await form.sees(text);
   await form.sees('The file stays in your folder');
   await form.audit('share');
   await form.click('Share');
@@ -120,12 +120,12 @@ async function workOffline({ host, ana, ben }) {
 }
 
 async function restore({ ana, ben }) {
-  const question = await ana.openDialog('Delete note', /^Delete .*Shopping/);
-  await question.sees('deleted for you and Ben');
+  const question = await ben.openDialog('Delete note', /^Delete .*Shopping/);
+  for (const text of ['deleted for you and Ana', 'keeps their private original']) await question.sees(text);
   await question.click('Delete for everyone');
   for (const tab of [ana, ben]) {
     await tab.go('Trash');
-    await tab.sees('by Ana');
+    await tab.sees('by Ben');
     assert.equal(await tab.root.getByRole('button', { name: /^Restore/ }).count(), 1);
   }
   await ben.audit('trash');
@@ -158,7 +158,7 @@ async function shareFolder({ ana, ben, vault }) {
 
 async function unshare({ ana, ben, fileHas }) {
   await ana.go('Notes');
-  // Until its next scan, Notes may list the private note, as it did while the copy was deleted.
+  // Until the share resumes, Notes lists the private note too.
   await ana.click(/^Shopping.*Shared · Shopping/s);
   const people = await ana.openDialog('Share', 'Share Shopping');
   await people.sees('Changes follow');

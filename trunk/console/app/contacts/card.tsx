@@ -88,7 +88,7 @@ function Portrait({ item, name }: { item: Item; name: string }) {
   const photo = all.find(({ type }) => /^image\//i.test(type));
   const { value } = useLoad(async () => {
     if (!photo) return undefined;
-    const [content] = await readAttachments(item.place.backend, refOf(item), all, [photo]);
+    const [content] = await readAttachments(item.place.backend, refOf(item), [photo]);
     return content && dataUrl(content, photo.type);
   }, [photo?.link]);
   const [broken, setBroken] = useState<string>();

@@ -11,34 +11,52 @@ import { saveFile, withTransfer } from '../ui/files.js';
 /** The page hashes a new attachment in memory. */
 const ATTACH_BYTES_MAX = 250e6;
 
+const BASE32 = 'abcdefghijklmnopqrstuvwxyz234567';
+
 /**
- * Returns the content of each wanted attachment, or `undefined` if no connected device has it.
- * @type {(backend: Backend, ref: Ref, all: Attachment[], wanted: Attachment[]) => Promise<(Blob | undefined)[]>}
+ * Returns the content of each wanted attachment, or `undefined` if no connected device has it, or
+ * the document no longer does.
+ * @type {(backend: Backend, ref: Ref, wanted: Attachment[]) => Promise<(Blob | undefined)[]>}
  */
-export function readAttachments(backend, ref, all, wanted) {
+export function readAttachments(backend, ref, wanted) {
   const direct = backend.attachments;
-  if (!direct) return readByTransfer(backend, ref, all, wanted);
+  if (!direct) return readByTransfer(backend, ref, wanted);
   return Promise.all(wanted.map((file) => direct.read(file.reference)));
 }
 
 /** @type {typeof readAttachments} */
-const readByTransfer = (backend, ref, all, wanted) =>
+const readByTransfer = (backend, ref, wanted) =>
   withTransfer(backend, async (transfer) => {
-    // The pod writes a file once even if several fields refer to it.
+    // Positions in a list change with every edit, so files are matched by their content id.
     const names = new Map();
     await backend.call(
       'file.save',
       { ...ref, to: `${transfer.id}/files` },
-      { onEvent: ({ field, file }) => names.set(all.find((one) => one.field === field)?.link, file) },
+      { onEvent: ({ contents, file }) => names.set(contents?.link, file) },
     );
-    return Promise.all(
-      wanted.map(({ link }) => (names.has(link) ? transfer.download(`files/${names.get(link)}`) : undefined)),
-    );
+    /** @param {Attachment} file */
+    const read = async (file) => {
+      const name = names.get(contentId(file));
+      const saved = name === undefined ? undefined : await transfer.download(`files/${name}`);
+      // The pod puts a long note's front matter before its text.
+      return saved && saved.size > file.bytes ? saved.slice(saved.size - file.bytes) : saved;
+    };
+    return Promise.all(wanted.map(read));
   });
 
-/** @type {(backend: Backend, ref: Ref, all: Attachment[], file: Attachment) => Promise<void>} */
-export async function downloadAttachment(backend, ref, all, file) {
-  const [content] = await readAttachments(backend, ref, all, [file]);
+/**
+ * The CID as the pod prints it: `b`, and its bytes in lowercase base32.
+ * @param {Attachment} file
+ */
+function contentId({ link }) {
+  const bits = [...atob(JSON.parse(link).$bytes)].map((it) => it.charCodeAt(0).toString(2).padStart(8, '0'));
+  const digits = bits.join('').match(/.{1,5}/g) ?? [];
+  return `b${digits.map((it) => BASE32[parseInt(it.padEnd(5, '0'), 2)]).join('')}`;
+}
+
+/** @type {(backend: Backend, ref: Ref, file: Attachment) => Promise<void>} */
+export async function downloadAttachment(backend, ref, file) {
+  const [content] = await readAttachments(backend, ref, [file]);
   if (!content) throw new Error(`${file.name} is not on this device. Bring a device that has it online.`);
   saveFile(file.name, content);
 }
@@ -54,7 +72,7 @@ export function attachmentList(backend, ref, all) {
           'notes',
           file.name,
           `${file.type} · ${size(file.bytes)}`,
-          button('', () => downloadAttachment(backend, ref, all, file), {
+          button('', () => downloadAttachment(backend, ref, file), {
             kind: 'quiet',
             icon: 'download',
             label: `Download ${file.name}`,

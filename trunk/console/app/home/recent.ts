@@ -33,7 +33,8 @@ export async function recentItems(backend: Backend) {
       place.space ? [] : latestInLog(place),
       foldersIn(place).then((folders) => Promise.all(folders.map(latestFiles))),
     ]);
-    const documents = new Map([...notes, ...logged].map((it) => [it.path, describe(it)]));
+    const shown = [...notes, ...logged].filter(({ fields }) => fieldsOf(fields).trashed !== true);
+    const documents = new Map(shown.map((it) => [it.path, describe(it)]));
     return [...documents.values(), ...files.flat()];
   });
   items.sort((a, b) => b.changedMs - a.changedMs);

@@ -10,8 +10,8 @@ export interface Address {
 
 export const keyOf = ({ space = '', path }: Address) => `${space}/${path}`;
 
-/** The folder id of the note's vault, unless that is the main one. See docs/format/vault.md. */
-export const vaultOf = ({ path }: Partial<Address>) =>
+/** The folder id of the vault that a note was created in. It may have moved since. */
+export const vaultInId = ({ path }: Partial<Address>) =>
   /^notes\/vault-([\da-f]{32})-/.exec(path ?? '')?.[1];
 
 export const newNoteId = (vault?: string | null) => `${vault ? `vault-${vault}-` : ''}${newId()}`;

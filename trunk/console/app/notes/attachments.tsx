@@ -73,7 +73,7 @@ export function Attachments({ session }: { session: NoteSession }) {
             kind="quiet"
             icon="download"
             label={`Download ${file.name}`}
-            onClick={() => downloadAttachment(backend, refOf(address), files, file)}
+            onClick={() => downloadAttachment(backend, refOf(address), file)}
           />
           {place?.writable && entryOf(file) !== undefined && (
             <Button

@@ -60,6 +60,15 @@ function Page(props: Props & { showsAll: boolean; before?: string }) {
   return <Loaded state={state}>{list}</Loaded>;
 }
 
+/** The note stays in the vault that it is in now. */
+async function restoreVersion({ backend, address, fields }: NoteSession, event: string) {
+  const request = { ...refOf(address), event };
+  const then = fieldsOf((await backend.call('data.version', request)).fields);
+  if (then.inVault === fields.inVault) return backend.call('data.restore', request);
+  const { inVault, vault, path } = fields;
+  return backend.call('data.set', { ...refOf(address), fields: { ...then, inVault, vault, path } });
+}
+
 /** `changes` has the newest first. */
 function lastOfEachGroup(changes: Change[]) {
   const kept: Change[] = [];
@@ -86,7 +95,7 @@ function Version(props: Props & { change: Change; previous?: string; isLatest: b
   );
   const restore = async () => {
     await session.flush();
-    await backend.call('data.restore', { ...refOf(address), event: change.event });
+    await restoreVersion(session, change.event);
     await session.sync();
     props.close();
     toast('Version restored');

@@ -3,9 +3,7 @@
 import { listEntries } from '../files/contents.ts';
 import type { Folder } from '../files/folder.ts';
 import type { Context } from '../types.js';
-import { vaultOf } from './address.ts';
 import { FileMove } from './catalog/file-links.ts';
-import { vaultIn } from './vault.ts';
 import { workspaceOf } from './workspace.ts';
 
 /** Moves a file or directory. Resolves with the notes whose links could not follow it. */
@@ -15,11 +13,11 @@ export async function moveWithLinks(context: Context, folder: Folder, path: stri
   const workspace = workspaceOf(context);
   await workspace.flush();
   await workspace.catalog.current();
-  const [vault, entries] = [await vaultIn(folder), await listEntries(folder, '', true)];
+  const entries = await listEntries(folder, '', true);
   const files = entries.filter(({ kind }) => kind === 'file').map((entry) => entry.path);
   const plan = new FileMove(files, path, to);
-  const notes = workspace.catalog.index.entries
-    .filter((note) => note.space === folder.space && vaultOf(note) === vault)
+  const notes = workspace.catalog.index.allStored
+    .filter((note) => note.space === folder.space && note.vault === folder.id)
     .filter(({ file, links }) =>
       plan.moved(file) !== file || links.some((it) => plan.target(file, it)),
     );

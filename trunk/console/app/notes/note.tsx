@@ -9,9 +9,11 @@ import { useAbortable, usePod } from '../hooks/pod.ts';
 import { SharedMark } from '../share/mark.tsx';
 import { currentRoute, href } from '../ui/route.js';
 import { Actions } from './actions.tsx';
-import { addressIn, keyOf, noteHref, vaultOf } from './address.ts';
+import { addressIn, keyOf, noteHref } from './address.ts';
 import { Attachments } from './attachments.tsx';
-import { folderOf } from './catalog/entry.ts';
+import { homeOf } from './catalog/entry.ts';
+import { folderShown } from './catalog/views.ts';
+import { Checklist } from './checklist.tsx';
 import { Editor } from './editing/editor.tsx';
 import type { NoteSession } from './editing/session.ts';
 import { History } from './history.tsx';
@@ -22,6 +24,8 @@ import { useHandover } from './position.ts';
 import { Properties } from './properties/properties.tsx';
 import { Backlinks, Reader } from './reading/reader.tsx';
 import { SourceContext, useSourceOf } from './reading/source.ts';
+import { SharingNotice, UnsharedAttachments } from './sharing/original.tsx';
+import { untrash } from './trashed.ts';
 import { useCatalog, useWorkspace } from './workspace.ts';
 
 /** `back` is the address of the list. */
@@ -54,7 +58,9 @@ export function Note({ session, back, params }: Props & { params: URLSearchParam
         ) : (
           <Reader {...{ session, handover }} section={params.get('section')} />
         )}
+        {isEditing && <Checklist session={session} isEditing />}
         <Attachments session={session} />
+        <UnsharedAttachments session={session} />
         {!isEditing && <Backlinks address={address} />}
       </div>
     </SourceContext.Provider>
@@ -98,8 +104,9 @@ function EditorBar({ session, back }: Props) {
 function ReaderBar({ session, back }: Props) {
   const [context, { address, place }] = [usePod(), session];
   const { index, vaults } = useCatalog();
-  const [entry, vault = ''] = [index.get(address), vaultOf(address)];
-  const [folder, vaultName = ''] = [folderOf(entry?.file ?? ''), vaults.get(vault)?.name];
+  const entry = index.get(address);
+  const [folder, vault = ''] = entry ? [folderShown(entry), homeOf(entry).vault] : [''];
+  const vaultName = vaults.get(vault)?.name ?? '';
   const inFolder = href('notes', { folder, ...(vaultName && { vault }) });
   const history = (close: () => void) => <History {...{ session, close }} />;
   const showHistory = () => openDialog(context, 'History', history, { shape: 'drawer' });
@@ -132,6 +139,7 @@ function ReaderBar({ session, back }: Props) {
 function Notices({ session }: { session: NoteSession }) {
   const { notice, error, hasEdits, document, isNew } = session;
   const [isKept, { monitor }] = [useWorkspace().isKept(session), usePod()];
+  const restore = () => untrash(session.backend, session.address.path).then(session.sync);
   return (
     <div class="stack" role="status">
       {notice && <Notice tone="warn">{notice}</Notice>}
@@ -148,6 +156,13 @@ function Notices({ session }: { session: NoteSession }) {
       {!document && !isNew && !hasEdits && !notice && (
         <Notice tone="warn">This note was deleted or moved. Typing here makes a copy.</Notice>
       )}
+      {session.fields.trashed === true && (
+        <Notice tone="warn">
+          <p>This note was in the trash when it was imported, so only Trash lists it.</p>
+          {session.place?.writable && <Button onClick={restore}>Restore</Button>}
+        </Notice>
+      )}
+      <SharingNotice address={session.address} />
       <Overlaps session={session} />
       {Boolean(document?.conflicts) && (
         <Notice tone="warn">

@@ -6,6 +6,7 @@ import { Button } from '../components/controls.tsx';
 import { useLive } from '../hooks/load.ts';
 import { usePod } from '../hooks/pod.ts';
 import { baseName, count } from '../model/format.js';
+import { listedHits } from '../notes/hits.ts';
 import { Warnings } from '../share/mark.tsx';
 import type { Backend } from '../types.js';
 import { type Range, afterTyping, highlight } from './common.tsx';
@@ -37,10 +38,10 @@ async function search(backend: Backend, query: Query, offset: number, signal: Ab
   const listed = new Set(page.documents.map(itemKey));
   const byPhone = offset === 0 && !query.app ? await findByPhone(backend, query.words) : [];
   const added = byPhone.filter((hit) => !listed.has(itemKey(hit)));
-  const documents: Ranked['documents'] = [...added, ...page.documents];
+  const documents: Ranked['documents'] = [...added, ...(await listedHits(backend, page.documents))];
   const isShared = documents.some(({ space }) => space);
   const spaces = isShared ? (await backend.call('space.list', {})).spaces : [];
-  return { ...page, documents, added: added.length, spaces };
+  return { ...page, documents, added: documents.length - page.documents.length, spaces };
 }
 
 export function Results(query: Query) {

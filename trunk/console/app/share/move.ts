@@ -4,8 +4,8 @@
 import { readAttachments, storeAttachment } from '../data/attachments.js';
 import { OWN_APP, findDocument, newId } from '../model/documents.js';
 import { attachmentsOf, fieldsOf, parseExact, titleOf } from '../model/values.js';
-import { vaultOf } from '../notes/address.ts';
-import { folderOfNote } from '../notes/vault.ts';
+import { vaultInId } from '../notes/address.ts';
+import { VAULT_FIELDS } from '../notes/vault.ts';
 import type { Api, Fields } from '../types.js';
 import type { Place } from './places.js';
 
@@ -37,24 +37,32 @@ export async function readFields({ backend }: Place, path: string): Promise<Fiel
 
 const isRecord = (path: string) => /^(contacts|events)\/[^/]+$/.test(path);
 
-/** Returns the path in `to`, which differs only if the original path is unsuitable there. */
-export async function moveDocument(from: Place, to: Place, path: string) {
+/**
+ * Returns the path in `to`, which differs only if the original path is unsuitable there.
+ * `onCopied` runs while both documents exist.
+ */
+export async function moveDocument(from: Place, to: Place, path: string, onCopied?: (target: string) => Promise<unknown>) {
   const original = await readFields(from, path);
-  const target = await copyDocument(from, to, path, original);
+  const target = await createCopy(to, path, await copyAttachments(from, to, path, original));
+  await onCopied?.(target);
   await deleteMoved(from, to, path, original);
   return target;
 }
 
-/** Creates a document with the fields that were read from `path`, and returns its path. */
-export async function copyDocument(from: Place, to: Place, path: string, original: Fields) {
-  const fields = await copyAttachments(from, to, path, original);
-  const isTaken = await findDocument(to.backend, { app: OWN_APP, path });
-  // A space's vault would write no file for a note that names another vault.
-  const fresh = path.replace(/[^/]+$/, newId());
-  const isForeign = to.space && vaultOf({ path }) && (await folderOfNote(to.backend, fresh));
-  const target = isTaken || isForeign ? fresh : path;
+/** Creates a document with fields whose attachments `to` has, and returns its path. */
+export async function createCopy(to: Place, path: string, copied: Fields) {
+  const fields = path.startsWith('notes/') ? outsideVaults(copied) : copied;
+  const isUnsuitable = vaultInId({ path }) ?? (await findDocument(to.backend, { app: OWN_APP, path }));
+  const target = isUnsuitable ? path.replace(/[^/]+$/, newId()) : path;
   await to.backend.call('data.batch', { ops: [{ op: 'create', path: target, fields }] });
   return target;
+}
+
+/** A note is in a vault only if the user puts it there, and its attachments are no vault's files. */
+function outsideVaults(note: Fields) {
+  const fields = Object.fromEntries(Object.entries(note).filter(([name]) => !VAULT_FIELDS.includes(name)));
+  const own = (entry: unknown) => (fieldsOf(entry).version ? { ...fieldsOf(entry), version: undefined } : entry);
+  return Array.isArray(fields.attachments) ? { ...fields, attachments: fields.attachments.map(own) } : fields;
 }
 
 /** Deletes a document whose fields `to` has now, unless it was edited since they were read. */
@@ -83,7 +91,7 @@ export function wasMoved(deleted: Api['Deleted'], place: Place, places: Place[])
 export async function copyAttachments(from: Place, to: Place, path: string, fields: Fields) {
   const files = attachmentsOf(fields);
   if (files.length === 0) return fields;
-  const contents = await readAttachments(from.backend, { app: OWN_APP, path }, files, files);
+  const contents = await readAttachments(from.backend, { app: OWN_APP, path }, files);
   const copies = new Map<unknown, unknown>();
   for (const [at, { name, type, field, reference }] of files.entries()) {
     const content = contents[at];

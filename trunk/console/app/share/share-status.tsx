@@ -4,6 +4,7 @@ import { Notice } from '../components/blocks.tsx';
 import { Button } from '../components/controls.tsx';
 import { useLive } from '../hooks/load.ts';
 import { usePod } from '../hooks/pod.ts';
+import { HiddenTextOffer } from '../notes/sharing/hidden-text.tsx';
 import { type Share, listShares, stopShares } from './shares.ts';
 
 export function ShareStatus({ of }: { of(share: Share): boolean }) {
@@ -21,6 +22,7 @@ export function ShareStatus({ of }: { of(share: Share): boolean }) {
           <p>
             {share.title} is shared with {space?.name ?? 'a space'}. {describe(share)}
           </p>
+          <HiddenTextOffer share={share} onApproved={reload} />
           <Button onClick={() => stop(share)}>Stop updating the shared copy</Button>
         </Notice>
       ))}

@@ -3,6 +3,7 @@
 
 import { FILES_APP } from '../model/documents.js';
 import type { Backend } from '../types.js';
+import type { Include } from './copy-files.ts';
 
 export type Source =
   | { kind: 'files'; folder: string; path: string; target: string }
@@ -14,6 +15,7 @@ export interface Share {
   title: string;
   space: string;
   source: Source;
+  include?: Include[];
   state?: 'copying' | 'active' | 'stalled';
   problem?: string | null;
 }
@@ -28,7 +30,7 @@ export async function listShares(backend: Backend) {
     const page = await backend.call('data.ls', { app: FILES_APP, collection: 'shares', after });
     for (const { path, fields } of page.documents ?? []) {
       const stored = fields as Stored;
-      if (stored.v === 1 && stored.source && !stored.stopped) shares.push({ ...(stored as Share), path });
+      if ([1, 2].includes(stored.v ?? 0) && stored.source && !stored.stopped) shares.push({ ...(stored as Share), path });
     }
     after = page.next;
   } while (after);
@@ -38,7 +40,7 @@ export async function listShares(backend: Backend) {
 /** `texts` has a note's text fields as they were copied. */
 export async function startShare(
   backend: Backend,
-  share: Pick<Share, 'title' | 'space' | 'source'>,
+  share: Pick<Share, 'title' | 'space' | 'source' | 'include'>,
   texts: Record<string, string> = {},
 ) {
   const path = `shares/${crypto.randomUUID().replaceAll('-', '')}`;
@@ -57,8 +59,11 @@ export async function stopShares(backend: Backend, shares: Share[]) {
   }
 }
 
-export const isOfFiles = ({ source }: Share, folder: string, path: string) =>
-  source.kind === 'files' && source.folder === folder && source.path === path;
+/** Whether a running share copies files into this folder of a space. */
+export const feedsFolder = async (backend: Backend, space: string, folder: string) =>
+  (await listShares(backend)).some(
+    ({ source, space: id }) => id === space && source.kind === 'files' && source.target === folder,
+  );
 
 export const isOfNote = ({ source }: Share, path: string) =>
   source.kind === 'note' && source.note === path;

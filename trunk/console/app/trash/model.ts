@@ -3,6 +3,7 @@
 import { OWN_APP, isUserData } from '../model/documents.js';
 import { capitalize } from '../model/format.js';
 import { titleOf } from '../model/values.js';
+import { listTrashed, untrash } from '../notes/trashed.ts';
 import { matches } from '../records/text.ts';
 import { wasMoved } from '../share/move.ts';
 import { type Place, fromPlaces, listPlaces } from '../share/places.ts';
@@ -44,6 +45,8 @@ export async function listTrash(backend: Backend, filter: Filter, limit: number)
     if (!filter.files) {
       for (const app of await appsOf(place, filter))
         sources.push(documents(place, places, app, filter.collection));
+      const hasNotes = (filter.app ?? OWN_APP) === OWN_APP && (filter.collection ?? 'notes') === 'notes';
+      if (hasNotes) sources.push(importedFromTrash(place));
     }
     if (!filter.app) {
       const { folders } = await place.backend.call('files.folders', {});
@@ -71,6 +74,20 @@ async function take(source: AsyncGenerator<Trashed>, limit: number, { query }: F
     if (items.length >= limit) break;
   }
   return items;
+}
+
+async function* importedFromTrash({ backend, shows }: Place) {
+  for (const { path, fields, created_ms } of await listTrashed(backend)) {
+    if (!shows(path)) continue;
+    yield {
+      id: `${OWN_APP} ${path}`,
+      icon: 'notes',
+      title: titleOf(fields, 'Untitled'),
+      origin: 'Notes, imported from a trash',
+      deletedMs: created_ms ?? 0,
+      restore: () => untrash(backend, path),
+    } satisfies Trashed;
+  }
 }
 
 async function* documents(place: Place, places: Place[], app: string, collection?: string) {

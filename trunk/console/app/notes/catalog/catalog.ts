@@ -4,10 +4,13 @@
 
 import { findChanged, latestChanges } from '../../model/changes.ts';
 import { coalesce } from '../../model/coalesce.ts';
+import { fieldsOf } from '../../model/values.js';
 import { type Place, fromPlaces } from '../../share/places.ts';
 import type { Api, Backend, Context } from '../../types.js';
 import { type Address, keyOf } from '../address.ts';
 import { Observable } from '../observable.ts';
+import { listPairs } from '../sharing/pairs.ts';
+import { type Vault, listVaults, vaultOf } from '../vault.ts';
 import { type Entry, entryOf } from './entry.ts';
 import { LinkIndex } from './links.ts';
 
@@ -29,6 +32,7 @@ export class Catalog extends Observable {
   warnings: string[] = [];
   error: unknown;
   #backend: Backend;
+  #vaultsBySpace = new Map<string | undefined, Vault[]>();
   /** Tells whether a document has changed since its entry was made. */
   #stamps = new WeakMap<Entry, string>();
   /** By space, the logged changes that the index has. */
@@ -41,6 +45,11 @@ export class Catalog extends Observable {
   constructor(backend: Backend) {
     super();
     this.#backend = backend;
+  }
+
+  /** The vaults of one place. */
+  vaultsIn(space?: string) {
+    return this.#vaultsBySpace.get(space) ?? [];
   }
 
   /** Keeps the index current until `signal` aborts. */
@@ -74,10 +83,10 @@ export class Catalog extends Observable {
   /** Records a note that was just read. `null` means that it does not exist. */
   record(address: Address, document: Api['Document'] | null) {
     if (!address.path.startsWith('notes/')) return;
-    const old = this.index.get(address);
+    const old = this.index.stored(address);
     if (document) this.#put(document, address.space);
     else this.index.remove(address);
-    if (old !== this.index.get(address)) this.notify();
+    if (old !== this.index.stored(address)) this.notify();
   }
 
   /** Resolves once the index has every change reported so far. */
@@ -90,7 +99,7 @@ export class Catalog extends Observable {
   scan = coalesce(() => (this.#scanning = this.#scanAll()));
 
   async #scanAll() {
-    const unseen = new Map(this.index.entries.map((entry) => [keyOf(entry), entry]));
+    const unseen = new Map(this.index.allStored.map((entry) => [keyOf(entry), entry]));
     try {
       const { warnings } = await fromPlaces(this.#backend, (it) => this.#scanPlace(it, unseen));
       for (const entry of unseen.values()) this.index.remove(entry);
@@ -105,16 +114,19 @@ export class Catalog extends Observable {
   async #scanPlace(place: Place, unseen: Map<string, Entry>) {
     const space = place.space?.id;
     this.places.set(space, place);
-    const { folders } = await place.backend.call('files.folders', {});
+    const vaults = await listVaults(place.backend);
+    this.#vaultsBySpace.set(space, vaults);
+    if (!space) this.index.setPairs(await listPairs(place));
     for (const [id, vault] of this.vaults) if (vault.space === space) this.vaults.delete(id);
-    for (const { id, name, notes } of folders) {
-      if (notes && !this.vaults.has(id)) this.vaults.set(id, { name, space });
+    for (const { id, name } of vaults) {
+      if (!space || !this.vaults.has(id)) this.vaults.set(id, { name, space });
     }
+    const isIndexed = (path: string) => place.shows(path) || this.index.isPaired({ path, space });
     let after: string | null | undefined;
     let drawnMs = 0;
     do {
       const page = await place.backend.call('data.ls', { collection: 'notes', limit: PAGE, after });
-      for (const document of page.documents?.filter(({ path }) => place.shows(path)) ?? []) {
+      for (const document of page.documents?.filter(({ path }) => isIndexed(path)) ?? []) {
         this.#put(document, space);
         unseen.delete(keyOf({ space, path: document.path }));
       }
@@ -151,10 +163,12 @@ export class Catalog extends Observable {
 
   #put(document: Api['Document'], space?: string) {
     const { path, updated_ms, version, fields } = document;
-    const stamp = JSON.stringify([updated_ms, version, JSON.stringify(fields).length]);
-    const old = this.index.get({ path, space });
+    const vaults = this.vaultsIn(space);
+    const vault = vaultOf(path, fieldsOf(fields), vaults)?.id;
+    const stamp = JSON.stringify([updated_ms, version, JSON.stringify(fields).length, vault]);
+    const old = this.index.stored({ path, space });
     if (old && this.#stamps.get(old) === stamp) return;
-    const entry = entryOf(document, space);
+    const entry = entryOf(document, space, vaults);
     this.#stamps.set(entry, stamp);
     this.index.put(entry);
   }

@@ -6,6 +6,7 @@ import type { Api, Fields } from '../../types.js';
 import type { Address } from '../address.ts';
 import { EXCERPT_SOURCE_MAX } from '../markdown/plain.ts';
 import { linksIn, tagsIn } from '../markdown/scan.ts';
+import { type Vault, vaultOf } from '../vault.ts';
 
 /** File systems allow 255 bytes, and a character has up to four. */
 const STEM_CHARACTERS_MAX = 60;
@@ -14,13 +15,24 @@ export interface Entry extends Address {
   title: string;
   /** The note's `path` field, such as `kitchen/Soup.md`. Empty if it has none. */
   file: string;
+  /** The folder id of the vault that holds it. */
+  vault: string | undefined;
+  /** The user's private note, if this is its shared copy. */
+  original?: Entry;
   aliases: string[];
   tags: string[];
   links: string[];
   start: string;
   isPinned: boolean;
+  /** Whether it came from another app's trash. Trash lists it, and Notes does not. */
+  isTrashed: boolean;
   editedMs: number;
 }
+
+/** The note that decides where the user sees an entry: its folder and its vault. */
+export const homeOf = (entry: Entry) => entry.original ?? entry;
+
+export const sidesOf = (entry: Entry) => (entry.original ? [entry, entry.original] : [entry]);
 
 export const asText = (value: unknown) => (typeof value === 'string' ? value : '');
 export const asTexts = (value: unknown) => [value].flat().map(asText).filter(Boolean);
@@ -35,7 +47,7 @@ export const fold = (name: string) => name.normalize().toLowerCase();
 export const noteTitle = (fields: Fields) =>
   titleOf(fields, fields.title === '' ? '' : stemOf(asText(fields.path)));
 
-export function entryOf(document: Api['Document'], space?: string): Entry {
+export function entryOf(document: Api['Document'], space?: string, vaults: Vault[] = []): Entry {
   const fields = fieldsOf(document.fields);
   const { aliases, alias } = fieldsOf(fields.properties);
   const body = asText(fields.body);
@@ -48,11 +60,13 @@ export function entryOf(document: Api['Document'], space?: string): Entry {
     space,
     title: noteTitle(fields),
     file: asText(fields.path),
+    vault: vaultOf(document.path, fields, vaults)?.id,
     aliases: asTexts(aliases ?? alias),
     tags: [...new Set([...asTexts(fields.tags), ...tagsIn(body)].map(fold))],
     links: [...new Set(links.map(({ name }) => name))],
     start: body.slice(0, EXCERPT_SOURCE_MAX),
     isPinned: fields.pinned === true,
+    isTrashed: fields.trashed === true,
     editedMs: importedMs || document.updated_ms || 0,
   });
 }

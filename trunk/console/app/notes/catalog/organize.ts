@@ -12,9 +12,10 @@ import { type Replacement, decode, linksIn } from '../markdown/scan.ts';
 import { propertiesOf } from '../properties/front-matter.ts';
 import { saveProperty } from '../properties/save.ts';
 import type { Catalog } from './catalog.ts';
-import { type Entry, asText, entryOf, folderOf, freeFile, safeName, stemOf } from './entry.ts';
+import { type Entry, asText, entryOf, folderOf, freeFile, homeOf, safeName, sidesOf, stemOf } from './entry.ts';
 import type { FileMove } from './file-links.ts';
 import { rebaseLinks } from './links.ts';
+import { changeVault } from './membership.ts';
 
 export class Organizer {
   #root: Backend;
@@ -29,38 +30,38 @@ export class Organizer {
   async rename(address: Address, title: string) {
     const { index } = this.#catalog;
     const { document } = await this.#backend(address).call('data.get', refOf(address));
-    const [old, fields] = [entryOf(document, address.space), fieldsOf(document.fields)];
-    if (old.title) await this.#catalog.current();
-    const changes: Fields = { title };
+    const read = entryOf(document, address.space, this.#catalog.vaultsIn(address.space));
+    if (read.title) await this.#catalog.current();
+    this.#catalog.record(address, document);
+    const old = index.get(address) ?? read;
     // Links need a file name if the title cannot be written in one, or names another note.
     const isLinkable = title && !/[#^|[\]]/.test(title) && !index.resolve(old, title);
-    if (old.file || (!isLinkable && index.backlinks(old).length > 0)) {
-      changes.path = this.freeFile(old, folderOf(old.file), safeName(title));
-    }
-    const failed = await this.#relocate(old, changes);
+    const needsFile = !isLinkable && index.backlinks(old).length > 0;
+    const failed = await this.#relocate(old, (side) => {
+      if (!side.file && !needsFile) return { title };
+      return { title, path: this.freeFile(side, folderOf(side.file), safeName(title)) };
+    });
     if (!title || !old.title) return failed;
     await this.#edit(old, 'body', (text) => {
       const [line, marker, heading] = /^(\s*# +)(.*)/.exec(text) ?? ['', '', ''];
       const isTitle = heading.trim() === old.title;
       return isTitle ? [{ from: marker.length, to: line.length, insert: title }] : [];
     });
+    const home = homeOf(old);
+    const fields = await this.#read(home);
     if (fields.frontMatter && propertiesOf(fields).values.title === old.title) {
-      await saveProperty(this.#backend(old), refOf(old), 'title', title);
+      await saveProperty(this.#backend(home), refOf(home), 'title', title);
     }
     return failed;
   }
 
-  /** Resolves like `rename`. */
-  async move(notes: Address[], folder: string) {
+  /** Without `into`, each note stays in its vault. Resolves like `rename`. */
+  async move(notes: Address[], folder: string, into?: Pick<Entry, 'vault'>) {
     await this.#catalog.current();
     const failed: Entry[] = [];
-    for (const note of notes.flatMap((it) => this.#catalog.index.get(it) ?? [])) {
-      if (folderOf(note.file) === folder) continue;
-      const path = this.freeFile(note, folder, stemOf(note.file) || safeName(note.title));
-      const files = vaultFiles(await this.#read(note));
-      failed.push(...(await this.#relocate(note, { path })));
-      const plan = (text: string) => rebaseLinks(text, files, folderOf(note.file), folder);
-      await this.#edit(note, 'body', plan).catch(() => failed.push(note));
+    for (const address of notes) {
+      const note = this.#catalog.index.get(address);
+      if (note) failed.push(...(await this.#moveOne(note, folder, (into ?? homeOf(note)).vault)));
     }
     return failed;
   }
@@ -90,9 +91,9 @@ export class Organizer {
       }
     }
     for (const { path, space, file } of notes.filter((it) => plan.moved(it.file) !== it.file)) {
-      const note = this.#catalog.index.get({ path, space });
-      const free = this.freeFile({ path, space }, folderOf(plan.moved(file)), stemOf(file));
-      if (note) failed.push(...(await this.#relocate(note, { path: free })));
+      const [note, folder] = [this.#catalog.index.get({ path, space }), folderOf(plan.moved(file))];
+      const changes = (side: Entry) => ({ path: this.freeFile(side, folder, stemOf(file)) });
+      if (note) failed.push(...(await this.#relocate(note, changes)));
     }
     return failed;
   }
@@ -112,20 +113,45 @@ export class Organizer {
     return freeFile(folder, stem, (file) => this.#catalog.index.isTaken(file, note));
   }
 
-  async #relocate(note: Entry, changes: Fields) {
+  async #moveOne(note: Entry, folder: string, vault?: string) {
+    const home = homeOf(note);
+    const isSameFolder = folderOf(home.file) === folder;
+    if (isSameFolder && home.vault === vault) return [];
+    const fields = await this.#read(home);
+    const transfer = home.vault !== vault && (await changeVault(this.#backend(home), home, fields, vault));
+    const pathIn = (side: Entry) => this.freeFile(side, folder, stemOf(side.file) || safeName(side.title));
+    const failed = await this.#relocate(note, (side) => {
+      if (side !== home) return isSameFolder ? {} : { path: pathIn(side) };
+      if (!transfer) return { path: pathIn(side) };
+      // A vault names the file of a note without a path after its title.
+      const hasPath = folder || (vault && side.file);
+      return { ...transfer, path: hasPath ? pathIn({ ...side, vault }) : { $delete: true } };
+    });
+    const plan = (text: string) => rebaseLinks(text, vaultFiles(fields), folderOf(home.file), folder);
+    // Outside a vault, an attachment is found by the link that it has now.
+    if (vault) await this.#edit(home, 'body', plan).catch(() => failed.push(note));
+    return failed;
+  }
+
+  /** `plan` gives the changes of the note, and of its original if it is shared in place. */
+  async #relocate(note: Entry, plan: (side: Entry) => Fields) {
     const { index } = this.#catalog;
     const incoming = index.backlinks(note).map((link) => ({ ...link, target: note }));
     const outgoing = note.links.flatMap((name) => {
       const target = index.resolve(note, name);
       return target ? [{ entry: note, names: [name], target }] : [];
     });
-    const { vault } = await this.#read(note);
-    // A vault would otherwise move a file that follows its title back to the top folder.
-    await this.#update(note, typeof vault === 'string' ? { ...changes, vault: true } : changes);
+    for (const side of sidesOf(note)) {
+      const [changes, { vault }] = [plan(side), await this.#read(side)];
+      if (Object.keys(changes).length === 0) continue;
+      // A vault would otherwise move a file that follows its title back to the top folder.
+      await this.#update(side, typeof vault === 'string' ? { vault: true, ...changes } : changes);
+    }
     const failed = new Set<Entry>();
     for (const { entry, names, target } of [...incoming, ...outgoing]) {
       const [from, to] = [index.get(entry) ?? entry, index.get(target) ?? target];
       if (names.every((name) => index.resolve(from, name) === to)) continue;
+      if (!sidesOf(from).some((side) => index.canLink(side, to))) continue;
       await this.#relink(from, names, to).catch(() => failed.add(entry));
     }
     return [...failed];
@@ -133,7 +159,9 @@ export class Organizer {
 
   async #relink(from: Entry, names: string[], to: Entry) {
     const plan = (text: string) => this.#catalog.index.retarget(from, text, names, to);
-    for (const field of ['body', 'frontMatter']) await this.#edit(from, field, plan);
+    await this.#edit(from, 'body', plan);
+    // A copy has front matter only if its owner shares it, and then gets this edit by the merge.
+    await this.#edit(homeOf(from), 'frontMatter', plan);
   }
 
   async #edit(note: Address, field: string, plan: (text: string) => Replacement[]) {

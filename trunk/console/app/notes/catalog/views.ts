@@ -1,13 +1,12 @@
 // The orders and groups of the list. No IO.
 
-import { vaultOf } from '../address.ts';
-import { type Entry, fold, folderOf } from './entry.ts';
+import { type Entry, fold, folderOf, homeOf } from './entry.ts';
 
 /** With neither field, the recent notes. An empty string is the top of the folders or tags. */
 export interface View {
   folder?: string;
   tag?: string;
-  /** The vault that contains `folder`, unless that is the main one. */
+  /** The vault that contains `folder`, if any. */
   vault?: string;
 }
 
@@ -16,14 +15,16 @@ const pinnedFirst = (a: Entry, b: Entry) => Number(b.isPinned) - Number(a.isPinn
 const byTitle = (a: Entry, b: Entry) => pinnedFirst(a, b) || compare(a.title, b.title);
 const byTime = (a: Entry, b: Entry) => pinnedFirst(a, b) || b.editedMs - a.editedMs;
 
+export const folderShown = (entry: Entry) => folderOf(homeOf(entry).file);
+
 export const isWithin = (name: string, parent: string) => `${name}/`.startsWith(`${parent}/`);
 
 /** The subfolders or nested tags of a view, with their sizes, and its notes. */
 export function contentsOf(entries: Entry[], { folder, tag }: View) {
   if (folder !== undefined) {
     return {
-      groups: childrenOf(folder, entries.map(({ file }) => [folderOf(file)])),
-      notes: entries.filter(({ file }) => folderOf(file) === folder).sort(byTitle),
+      groups: childrenOf(folder, entries.map((it) => [folderShown(it)])),
+      notes: entries.filter((it) => folderShown(it) === folder).sort(byTitle),
     };
   }
   if (tag === undefined) return { groups: [], notes: entries.toSorted(byTime) };
@@ -34,21 +35,19 @@ export function contentsOf(entries: Entry[], { folder, tag }: View) {
   };
 }
 
-/**
- * The notes that a view draws on, and the vaults that it lists. The notes of a deleted vault are
- * listed with those of the main one.
- */
+/** The notes that a view draws on, and the vaults that it lists. */
 export function splitVaults(entries: Entry[], view: View, known: Map<string, { name: string }>) {
   if (view.folder === undefined) return { entries, vaults: [] };
-  const idOf = (entry: Entry) => [vaultOf(entry)].find((id) => id && known.has(id));
+  const idOf = (entry: Entry) => homeOf(entry).vault;
+  const isTop = !view.folder && !view.vault;
   const sizes = new Map<string | undefined, number>();
-  for (const id of view.folder || view.vault ? [] : entries.map(idOf)) {
+  for (const id of isTop ? entries.map(idOf) : []) {
     sizes.set(id, (sizes.get(id) ?? 0) + 1);
   }
   const vaults = [...known].map(([id, { name }]) => ({ id, name, size: sizes.get(id) ?? 0 }));
   return {
     entries: entries.filter((entry) => idOf(entry) === view.vault),
-    vaults: vaults.filter(({ size }) => size > 0).sort((a, b) => compare(a.name, b.name)),
+    vaults: isTop ? vaults.sort((a, b) => compare(a.name, b.name)) : [],
   };
 }
 

@@ -3,7 +3,7 @@
 import { type CompletionContext, autocompletion } from '@codemirror/autocomplete';
 import type { EditorView } from '@codemirror/view';
 import { fold, folderOf, stemOf } from '../catalog/entry.ts';
-import { type LinkIndex, type Origin, canLink } from '../catalog/links.ts';
+import type { LinkIndex, Origin } from '../catalog/links.ts';
 
 const OPTIONS_MAX = 30;
 
@@ -18,7 +18,7 @@ function notes(context: CompletionContext, index: LinkIndex, origin: Origin) {
   if (!typed) return null;
   const wanted = fold(typed.text.slice(2));
   const matches = index.entries.flatMap((entry) => {
-    if (!canLink(origin, entry)) return [];
+    if (!index.canLink(origin, entry)) return [];
     const names = [entry.title, stemOf(entry.file), ...entry.aliases];
     const label = names.find((name) => name && fold(name).includes(wanted));
     if (!label) return [];

@@ -7,13 +7,15 @@ import { findDocument, newId } from '../../model/documents.js';
 import { PodError, hasCode } from '../../model/error.js';
 import { capitalize } from '../../model/format.js';
 import { fieldsOf } from '../../model/values.js';
+import { copyAttachments } from '../../share/move.ts';
 import { type Place, placeOf } from '../../share/places.ts';
 import type { Api, Backend, Fields } from '../../types.js';
-import { type Address, RESCUE_COLLECTION, newNoteId, refOf, vaultOf } from '../address.ts';
+import { type Address, RESCUE_COLLECTION, newNoteId, refOf } from '../address.ts';
 import { asText, noteTitle, safeName } from '../catalog/entry.ts';
 import { type Organizer, brokenLinks } from '../catalog/organize.ts';
 import { Observable } from '../observable.ts';
 import { editedNow, saveTags, writtenTags } from '../properties/save.ts';
+import { listVaults, vaultOf } from '../vault.ts';
 import { type BufferJson, TextBuffer } from './buffer.ts';
 
 /** Every save is an event in the log, so only shared notes are saved at typing speed. */
@@ -293,19 +295,35 @@ export class NoteSession extends Observable {
     await backend.call('data.batch', { ops: [{ op: 'create', path, fields }] });
   }
 
+  /** A space has its own keys, so its attachments are stored again, as far as this device has them. */
+  async #privateAttachments() {
+    const [{ attachments }, from] = [this.#fields, this.place];
+    if (!attachments || !from?.space) return attachments;
+    const [to, copies] = [await placeOf(this.#root), [] as unknown[]];
+    for (const entry of [attachments].flat()) {
+      const copied = await copyAttachments(from, to, this.address.path, { entry }).catch(() => undefined);
+      if (copied) copies.push({ ...fieldsOf(copied.entry), version: undefined });
+    }
+    return copies.length > 0 ? copies : undefined;
+  }
+
   async #copy(reason: string) {
     const title = `${this.title || 'Untitled'} (my copy)`;
-    const { attachments, frontMatter } = this.#fields;
+    const [{ frontMatter }, attachments] = [this.#fields, await this.#privateAttachments()];
     // Attachments that are not on this device must not keep the text from being saved.
     const extras = attachments ? [{ attachments }, {}] : [{}];
-    const id = () => newNoteId(this.address.space ? undefined : vaultOf(this.address));
+    const vaults = this.address.space ? [] : await listVaults(this.#root);
+    const id = () => newNoteId(vaultOf(this.address.path, this.#fields, vaults)?.id);
+    // What a link to the note withholds, a link to its copy must withhold too.
+    const kept = ['private', 'receivedTargets', 'receivedFiles'].filter((it) => it in this.#fields);
+    const marks = Object.fromEntries(kept.map((name) => [name, this.#fields[name]]));
     const attempts = ['notes', RESCUE_COLLECTION].flatMap((collection) =>
       extras.map((extra) => ({ extra, address: { path: `${collection}/${id()}` } })),
     );
     for (const [at, { extra, address }] of attempts.entries()) {
       try {
         await this.#send(({ text: body }) =>
-          this.#insert(this.#root, address, { title, body, frontMatter, ...extra }),
+          this.#insert(this.#root, address, { title, body, frontMatter, ...marks, ...extra }),
         );
       } catch (error) {
         if (isRefusal(error) && at < attempts.length - 1) continue;

@@ -5,8 +5,9 @@ import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { Icon, Time } from '../../components/blocks.tsx';
 import { joinPath } from '../../files/names.ts';
 import { SharedMark } from '../../share/mark.tsx';
-import { noteHref, vaultOf } from '../address.ts';
-import { type Entry, folderOf } from '../catalog/entry.ts';
+import { noteHref } from '../address.ts';
+import { type Entry, homeOf } from '../catalog/entry.ts';
+import { folderShown } from '../catalog/views.ts';
 import { excerpt } from '../markdown/plain.ts';
 import { useWorkspace } from '../workspace.ts';
 
@@ -21,7 +22,7 @@ export const NoteItem = ({ note, isCurrent }: { note: Entry; isCurrent?: boolean
 export function NoteSummary({ note }: { note: Entry }) {
   const { places, vaults } = useWorkspace().catalog;
   const text = useMemo(() => excerpt(note.start, note.title), [note]);
-  const folder = joinPath(vaults.get(vaultOf(note) ?? '')?.name ?? '', folderOf(note.file));
+  const folder = joinPath(vaults.get(homeOf(note).vault ?? '')?.name ?? '', folderShown(note));
   return (
     <div class="grow">
       <strong class="clip">{note.title || 'Untitled'}</strong>

@@ -11,10 +11,10 @@ import { Results } from '../../search/results.tsx';
 import { Warnings } from '../../share/mark.tsx';
 import type { IconName } from '../../ui/icons.js';
 import { href } from '../../ui/route.js';
-import { Actions, share } from '../actions.tsx';
+import { Actions, shareFolder } from '../actions.tsx';
 import { keyOf, noteHref } from '../address.ts';
 import { type Entry, folderOf } from '../catalog/entry.ts';
-import { type View, contentsOf, isWithin, splitVaults } from '../catalog/views.ts';
+import { type View, contentsOf, folderShown, isWithin, splitVaults } from '../catalog/views.ts';
 import { useObserved } from '../observable.ts';
 import { useCatalog, useWorkspace } from '../workspace.ts';
 import { NoteItem, NoteSummary, Paged } from './items.tsx';
@@ -132,20 +132,19 @@ function GroupHeading({ view }: Props) {
   const name = view.folder ?? view.tag ?? '';
   const vault = catalog.vaults.get(view.vault ?? '')?.name;
   if (!name && !vault) return null;
-  const shareFolder = async () => {
+  const share = async () => {
     await catalog.current();
     const { entries } = splitVaults(catalog.index.entries, view, catalog.vaults);
-    const all = entries.filter(({ file }) => isWithin(folderOf(file), name));
-    const own = all.filter(({ space }) => !space);
-    await share(context, own.length > 0 ? own : all, baseName(name));
+    const notes = entries.filter((note) => !name || isWithin(folderShown(note), name));
+    await shareFolder(context, notes, baseName(name) || (vault ?? ''));
   };
   const up = href('notes', { [kindOf(view)]: folderOf(name), ...(name && inVault(view)) });
   return (
     <div class="toolbar">
       <LinkButton kind="quiet" icon="back" label="Up one level" href={up} />
       <h2 class="grow clip">{view.tag ? `#${name}` : joinPath(vault ?? '', name)}</h2>
-      {view.folder && (
-        <Button kind="quiet" icon="spaces" label="Share folder" onClick={shareFolder} />
+      {view.folder !== undefined && (
+        <Button kind="quiet" icon="spaces" label="Share folder" onClick={share} />
       )}
     </div>
   );

@@ -8,7 +8,7 @@ import { usePod } from '../../hooks/pod.ts';
 import type { Context } from '../../types.js';
 import { showError } from '../../ui/controls.js';
 import { href } from '../../ui/route.js';
-import { newNoteId, noteHref, refOf, vaultOf } from '../address.ts';
+import { newNoteId, noteHref, refOf } from '../address.ts';
 import { findAttachment } from '../attachments.tsx';
 import { folderOf, safeFolder, stemOf } from '../catalog/entry.ts';
 import { isLocal } from '../markdown/scan.ts';
@@ -52,7 +52,7 @@ export function Link({ target, children }: Parent<{ target: string }>) {
   const onClick = (event: Event) => {
     event.preventDefault();
     const action = file
-      ? downloadAttachment(source.backend, refOf(source), source.files, file)
+      ? downloadAttachment(source.backend, refOf(source), file)
       : openOrCreate(context, source, target);
     action.catch(showError);
   };
@@ -71,7 +71,8 @@ async function openOrCreate(context: Context, source: Source, target: string) {
   const place = catalog.places.get(source.space);
   if (!place?.writable) throw new Error(`No note “${name}” is shared with you.`);
   const create = async () => {
-    const address = { path: `notes/${newNoteId(vaultOf(source))}`, space: source.space };
+    const vault = catalog.index.stored(source)?.vault;
+    const address = { path: `notes/${newNoteId(vault)}`, space: source.space };
     const newIn = safeFolder(folderOf(name)) || folderOf(source.file);
     await workspace.open({ address, newIn, title: stemOf(name) }).flush();
     location.assign(noteHref(address, { mode: 'edit' }));

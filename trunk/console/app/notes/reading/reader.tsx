@@ -2,10 +2,9 @@
 
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { Notice } from '../../components/blocks.tsx';
-import { fieldsOf, summary } from '../../model/values.js';
-import { showError } from '../../ui/controls.js';
-import { type Address, keyOf, refOf } from '../address.ts';
+import { type Address, keyOf } from '../address.ts';
 import { type Entry, asTexts } from '../catalog/entry.ts';
+import { Checklist } from '../checklist.tsx';
 import type { NoteSession } from '../editing/session.ts';
 import { NoteItem, Paged } from '../list/items.tsx';
 import { withoutTitle } from '../markdown/plain.ts';
@@ -15,7 +14,7 @@ import { Properties } from '../properties/properties.tsx';
 import { writtenTags } from '../properties/save.ts';
 import { useCatalog } from '../workspace.ts';
 import { TagLink, scrollToSection } from './link.tsx';
-import { Checkbox, Markdown } from './markdown.tsx';
+import { Markdown } from './markdown.tsx';
 import { useReaderPosition } from './position.ts';
 
 type Props = { session: NoteSession; section: string | null; handover: Handover };
@@ -39,30 +38,6 @@ export function Reader({ session, section, handover }: Props) {
       </article>
     </>
   );
-}
-
-/** The `items` of a note from Google Keep. */
-function Checklist({ session }: { session: NoteSession }) {
-  const { items } = session.fields;
-  if (!Array.isArray(items)) return null;
-  const set = async (at: number, checked: boolean) => {
-    const fields = { items: items.with(at, { ...fieldsOf(items[at]), checked }) };
-    const request = { ...refOf(session.address), base: { items }, fields };
-    const { collisions } = await session.backend.call('data.save', request).finally(session.sync);
-    if (collisions.length > 0) throw new Error('The list was just changed. Try again.');
-  };
-  const item = ({ text, checked }: Record<string, unknown>, at: number) => (
-    <li>
-      <Checkbox
-        isDone={checked === true}
-        label={summary(text)}
-        onChange={session.place?.writable ? (it) => set(at, it).catch(showError) : undefined}
-      >
-        {typeof text === 'string' ? text : summary(text)}
-      </Checkbox>
-    </li>
-  );
-  return <ul>{items.map(fieldsOf).map(item)}</ul>;
 }
 
 export function Backlinks({ address }: { address: Address }) {

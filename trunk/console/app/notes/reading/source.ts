@@ -31,17 +31,17 @@ export function useSource() {
 export function useSourceOf(backend: Backend, address: Address, fields: Fields): Source {
   const [{ path, space }, files] = [address, attachmentsOf(fields)];
   const picture = useMemo(
-    () => pictureLoader(backend, address, files),
+    () => pictureLoader(backend, address),
     [keyOf(address), files.map(({ link }) => link).join()],
   );
   return { path, space, file: asText(fields.path), backend, files, depth: 0, picture };
 }
 
 /** Requests made together share one read, because the pod exports all of a note's files for it. */
-function pictureLoader(backend: Backend, address: Address, files: Attachment[]) {
+function pictureLoader(backend: Backend, address: Address) {
   const wanted: Attachment[] = [];
   let batch: Promise<(Blob | undefined)[]>;
-  const read = () => readAttachments(backend, refOf(address), files, wanted.splice(0));
+  const read = () => readAttachments(backend, refOf(address), wanted.splice(0));
   const urls = new Map<string, Promise<string>>();
   const load = async (file: Attachment) => {
     const at = wanted.push(file) - 1;
