@@ -74,14 +74,32 @@ impl Space {
         self.rhizome.call::<api::ProposalReject>(&request).await
     }
 
-    /// Copies a private document or collection into this space, and redirects the path there.
+    /// Copies a private document or collection into this space, and redirects the path there. If
+    /// the space already has documents there, the private ones are only listed as `withheld`.
     ///
     /// # Errors
     ///
     /// `failed-precondition` if the path overlaps another binding.
     pub async fn bind(&self, app: &App, path: &str) -> Result<TransferAnswer, Error> {
         let (space, app) = (self.id.clone(), Some(app.name().to_owned()));
-        self.rhizome.call::<api::SpaceBind>(&BindRequest { space, app, path: path.into() }).await
+        let request = BindRequest { space, app, path: path.into(), ..BindRequest::default() };
+        self.rhizome.call::<api::SpaceBind>(&request).await
+    }
+
+    /// Like [`Self::bind`], and also shares the documents that its answer listed as `withheld`.
+    ///
+    /// # Errors
+    ///
+    /// `aborted` if they no longer have that answer's `digest`.
+    pub async fn bind_approved(
+        &self,
+        app: &App,
+        path: &str,
+        digest: &str,
+    ) -> Result<TransferAnswer, Error> {
+        let (space, app, digest) = (self.id.clone(), Some(app.name().into()), Some(digest.into()));
+        let request = BindRequest { space, app, path: path.into(), digest, ..<_>::default() };
+        self.rhizome.call::<api::SpaceBind>(&request).await
     }
 
     /// Makes a bound path private again, with this space's changes merged in.

@@ -67,7 +67,8 @@ async function nameOf(backend: Backend, { app, path }: Api['Binding']) {
 type BindProps = { space: Space; collections: Collection[]; close(): void };
 
 function BindForm({ space, collections, close }: BindProps) {
-  const { backend, monitor } = usePod();
+  const context = usePod();
+  const { backend, monitor } = context;
   const [{ collection, words, path }, choose] = useState({
     collection: undefined as Collection | undefined,
     words: '',
@@ -77,8 +78,11 @@ function BindForm({ space, collections, close }: BindProps) {
   const found = useLoad(() => findTitles(backend, collection, words.trim()), [collection, words]);
   const bind = async () => {
     if (!collection || !path) throw new Error('Choose what to share.');
-    report(await backend.call('space.bind', { space: space.id, app: collection.app, path }));
+    const request = { space: space.id, app: collection.app, path };
+    const answer = await backend.call('space.bind', request);
+    report(answer);
     close();
+    offerWithheld(context, space, request, answer);
     await monitor.refresh();
   };
   const whole = `Everything: ${count(collection?.documents ?? 0, 'item')}, and all that you add`;
@@ -120,6 +124,33 @@ function BindForm({ space, collections, close }: BindProps) {
       </Notice>
     </Form>
   );
+}
+
+/** The space had documents at the path already, so the user's own need an approval. */
+function offerWithheld(
+  context: Context,
+  space: Space,
+  request: Methods['space.bind']['request'],
+  { withheld = [], digest }: Methods['space.bind']['answer'],
+) {
+  if (withheld.length === 0) return;
+  const body = (
+    <>
+      <p>
+        You now see the items of {space.name}. Your own stay private, and return when you stop
+        sharing. If you share them too, they are visible to {everyoneIn(space)}:
+      </p>
+      <ul>
+        {withheld.map((path) => (
+          <li key={path}>{path}</li>
+        ))}
+      </ul>
+    </>
+  );
+  const title = `Also share your ${count(withheld.length, 'item')}?`;
+  confirmAction(context, { title, submit: 'Share them', body }, async () => {
+    report(await context.backend.call('space.bind', { ...request, digest }));
+  });
 }
 
 async function findTitles(backend: Backend, collection: Collection | undefined, words: string) {

@@ -6,9 +6,10 @@ use crate::access::{spaces, unconfined};
 use crate::platform::into_identity;
 use rhizome_api::binding::Binding;
 use rhizome_api::{ApiError, DataWatch, Method, policy};
+use rhizome_doc::Scope;
 use rhizome_identity::IdentityId;
 use rhizome_node::{Caller, Identity, Node};
-use rhizome_space::binding::{all, space_of};
+use rhizome_space::binding::{all, is_in_scope, space_of};
 use serde_json::Value as Json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -108,6 +109,29 @@ pub async fn moved(node: &Node, identity: IdentityId, app: &str, paths: &[&str],
     let differs = |all: &Arc<[Binding]>| space_of(all, app, paths).ok() != Some(from.as_deref());
     let mut changes = node.state::<Bindings>().0.subscribe();
     let _ = changes.wait_for(|cache| cache.get(&identity).is_some_and(differs)).await;
+}
+
+/// The bindings whose documents a query of the identity itself may find.
+///
+/// # Errors
+///
+/// Fails if the keyring cannot be read.
+pub fn in_scope(
+    node: &Node,
+    identity: &Identity,
+    app: &str,
+    scope: &Scope,
+) -> Result<Vec<Binding>, ApiError> {
+    let all = if identity.is_space() { Arc::default() } else { cached(node, identity)? };
+    Ok(all.iter().filter(|it| is_in_scope(it, app, scope)).cloned().collect())
+}
+
+/// Resolves once [`in_scope`] would no longer return `known`.
+pub async fn rebound(node: &Node, id: IdentityId, app: &str, scope: &Scope, known: &[Binding]) {
+    let differs =
+        |all: &Arc<[Binding]>| all.iter().filter(|it| is_in_scope(it, app, scope)).ne(known);
+    let mut changes = node.state::<Bindings>().0.subscribe();
+    let _ = changes.wait_for(|cache| cache.get(&id).is_some_and(differs)).await;
 }
 
 /// The identity and the parsed request, if the caller acts on an identity that has bindings.

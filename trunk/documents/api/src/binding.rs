@@ -10,7 +10,8 @@ pub fn allows_stale(method: &str) -> Option<bool> {
     crate::policy::of(method).allows_stale()
 }
 
-/// Shares a document or collection, and everything below it, with a space.
+/// Shares a document or collection, and everything below it, with a space. If the space already has
+/// documents there, the member's own stay private unless the request has their `digest`.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct BindRequest {
     /// The space's name or id.
@@ -20,6 +21,15 @@ pub struct BindRequest {
     pub app: Option<String>,
     /// The path of a document or collection.
     pub path: String,
+    /// Only lists the member's documents that would be shared.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// Approves the list that an earlier answer had. The request fails if it has changed since.
+    #[serde(default)]
+    pub digest: Option<String>,
+    /// Shares none of the member's present documents. They return after unbinding.
+    #[serde(default)]
+    pub keep_private: bool,
 }
 
 /// Makes a bound path private again.
@@ -44,6 +54,12 @@ pub struct TransferAnswer {
     pub changed: u64,
     /// Documents with incompatible changes on the two sides. Both versions are kept.
     pub collisions: Vec<String>,
+    /// The member's documents at the path that were not shared. A dry run shares none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub withheld: Vec<String>,
+    /// Names that list, for a request that approves it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub digest: Option<String>,
 }
 
 /// One binding.

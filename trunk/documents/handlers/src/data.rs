@@ -1,6 +1,7 @@
 //! Reading, writing, querying and hashing documents.
 
 use crate::context::Context;
+use crate::holders::Holders;
 use crate::platform::{Platform, Progress, Rows};
 use crate::receipt;
 use crate::write::{self, WAIT_DEFAULT, Wait};
@@ -11,14 +12,15 @@ use rhizome_api::data::{
     UpdateRequest, WaitAnswer, WaitRequest, WriteAnswer,
 };
 use rhizome_api::{ApiError, Durability, Empty, Problem, ReadLevel};
-use rhizome_block::Gather;
-use rhizome_doc::{Batch, Doc, Documents, Mutation, Plan, Query, Record};
+use rhizome_block::{Gather, SharedSort};
+use rhizome_doc::{Aggregate, Batch, Doc, Documents, Mutation, Plan, Query, Record, Scope};
 use rhizome_lens::View;
 use rhizome_log::Index;
 use rhizome_replica::{Access, Replica, Status};
 use rhizome_request::hash::{self, Held};
 use rhizome_request::{Counted, aggregates_of, api_error, document_json, query_of, value_json};
 use rhizome_schema::DocPath;
+use rhizome_space::binding::is_in_scope;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -26,12 +28,39 @@ use std::sync::Arc;
 const HASH_TRIES: usize = 5;
 
 pub(crate) async fn ls(context: &dyn Context, request: LsRequest) -> Result<LsAnswer, ApiError> {
-    let replica = context.replica()?;
-    let documents = Documents::new(&rhizome_request::app(request.app.clone())?);
-    replica.refold_for(&documents, &|_| true).await;
-    let progress = replica.progress().await?;
-    let show = |path: &DocPath, record: &Record| shown(&documents, path, record, &*progress);
-    replica.blocking(|| rhizome_request::ls(&*replica.snapshot(Rows::Documents), request, show))
+    let app = rhizome_request::app(request.app.clone())?;
+    let scope = request.collection.as_deref().map(rhizome_request::collection).transpose()?;
+    let scope = scope.map(Scope::Collection);
+    let holders =
+        Holders::of(context, &|it| scope.as_ref().is_some_and(|of| is_in_scope(it, &app, of)))
+            .await?;
+    let (documents, mut pages) = (Documents::new(&app), Vec::new());
+    for (at, replica) in holders.replicas.iter().enumerate() {
+        replica.refold_for(&documents, &|_| true).await;
+        let progress = replica.progress().await?;
+        let show = |path: &DocPath, record: &Record| {
+            let is_held = holders.position(&app, path.as_str()) == at;
+            shown(&documents, path, record, &*progress).filter(|_| is_held)
+        };
+        let ls = || rhizome_request::ls(&*replica.snapshot(Rows::Documents), request.clone(), show);
+        pages.push(replica.blocking(ls)?);
+    }
+    Ok(merge_pages(pages, request.limit))
+}
+
+/// The first page of one collection, from the first pages of its holders.
+fn merge_pages(mut pages: Vec<LsAnswer>, limit: Option<u64>) -> LsAnswer {
+    if pages.len() == 1 {
+        return pages.remove(0);
+    }
+    let full = pages.iter().find(|page| page.next.is_some()).map(|page| page.documents.len());
+    let mut documents = Vec::from_iter(pages.into_iter().flat_map(|page| page.documents));
+    let limit = full.or_else(|| usize::try_from(limit?).ok()).unwrap_or(usize::MAX);
+    let has_more = full.is_some() || documents.len() > limit;
+    documents.shared_sort_by(|a, b| a.path.cmp(&b.path));
+    documents.truncate(limit);
+    let next = documents.last().filter(|_| has_more).map(|last| last.path.clone());
+    LsAnswer { documents, next, ..LsAnswer::default() }
 }
 
 pub(crate) async fn changes(
@@ -197,27 +226,35 @@ pub async fn query_through(
     request: QueryRequest,
     lens: Option<(&View, &rhizome_lens::Plan)>,
 ) -> Result<QueryAnswer, ApiError> {
-    let replica = context.replica()?;
-    let documents = replica.documents(&rhizome_request::app(request.app)?);
+    let app = rhizome_request::app(request.app)?;
     let query = query_of(&request.collection, &request.selection)?;
+    let holders = Holders::of(context, &|it| is_in_scope(it, &app, &query.scope)).await?;
+    let replica = &holders.replicas[0];
+    let (documents, mut progress) = (replica.documents(&app), Vec::new());
     replica.refold_for(&documents, &|it| query.scope.holds(it)).await;
-    let progress = replica.progress().await?;
+    let merged = if holders.is_single() { None } else { Some(holders.query(&app, &query).await?) };
+    for holder in &holders.replicas {
+        progress.push(holder.progress().await?);
+    }
     replica.blocking(|| {
         let since_us = replica.now_us();
         let prepared = replica.prepare_query(&documents, &query);
         let (index, plan) = prepared.map_err(|error| api_error::query(&error))?;
         let elapsed_us = || replica.now_us().saturating_sub(since_us);
         let plan = request.explain.then_some(&plan);
-        let (mut found, mut explain) = run_query(&*index, &documents, &query, plan, &elapsed_us)?;
+        let (own, mut explain) = run_query(&*index, &documents, &query, plan, &elapsed_us)?;
         drop(index);
+        let mut found = merged.unwrap_or(own);
         if let Some((view, plan)) = lens {
             found = view.finish(plan, found);
-            explain.iter_mut().for_each(|explain| explain.matched = found.len() as u64);
         }
+        explain.iter_mut().for_each(|explain| explain.matched = found.len() as u64);
         let show = |doc: &Arc<Doc>| {
             let stored = lens.and_then(|(view, _)| view.pending_as_stored(doc));
             let stored = stored.as_ref().unwrap_or(doc);
-            Ok(document_json(doc, durability(&*replica, &documents, stored, &*progress)?))
+            let at = holders.position(&app, doc.path.as_str());
+            let reached = durability(&*holders.replicas[at], &documents, stored, &*progress[at])?;
+            Ok(document_json(doc, reached))
         };
         let documents = found.iter().map(show).collect::<Result<_, ApiError>>()?;
         Ok(QueryAnswer { documents, explain })
@@ -267,10 +304,16 @@ pub(crate) async fn aggregate(
     context: &dyn Context,
     request: AggregateRequest,
 ) -> Result<AggregateAnswer, ApiError> {
-    let replica = context.replica()?;
-    let documents = replica.documents(&rhizome_request::app(request.app)?);
+    let app = rhizome_request::app(request.app)?;
     let query = query_of(&request.collection, &request.selection)?;
     let aggregates = aggregates_of(&request.numbers)?;
+    let holders = Holders::of(context, &|it| is_in_scope(it, &app, &query.scope)).await?;
+    if !holders.is_single() {
+        let values = Aggregate::over(&aggregates, &holders.query(&app, &query).await?);
+        return Ok(AggregateAnswer { values: values.iter().map(value_json).collect() });
+    }
+    let replica = &holders.replicas[0];
+    let documents = replica.documents(&app);
     replica.refold_for(&documents, &|it| query.scope.holds(it)).await;
     let values = replica.blocking(|| {
         documents.aggregate(&*replica.prepare_query(&documents, &query)?.0, &query, &aggregates)

@@ -13,6 +13,7 @@ mod edit;
 mod events;
 pub mod files;
 pub mod history;
+pub mod holders;
 mod merging;
 mod methods;
 pub mod outgoing;

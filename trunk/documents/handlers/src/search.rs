@@ -4,9 +4,11 @@ mod content;
 mod files;
 mod scope;
 
+use crate::holders::Holders;
 use crate::{Context, Platform, Rows};
 use rhizome_api::search::{Hit, MatchRange, SearchAnswer, SearchRequest};
 use rhizome_api::{ApiError, Problem, data};
+use rhizome_block::SharedSort;
 use rhizome_doc::DocumentError;
 use rhizome_doc::search::{
     self, Highlighted, Results, SearchIndex, SearchQuery, Source, SourceError,
@@ -54,13 +56,24 @@ async fn scan(context: &dyn Context, request: SearchRequest) -> Result<SearchAns
         return Err(ApiError::new(Problem::INVALID, message));
     }
     let SearchRequest { app, collection, words, limit, .. } = request;
-    let replica = &*context.replica()?;
-    let mut apps = crate::data::apps(replica, app.clone()).await?;
-    // Each version of a file would match its name.
-    apps.retain(|one| app.is_some() || one != crate::files::APP);
+    let holders = Holders::of(context, &|it| app.as_ref().is_none_or(|app| it.app == *app)).await?;
     let request = data::SearchRequest { app, collection, words, limit };
-    let scan = || rhizome_request::search(&*replica.snapshot(Rows::Documents), &apps, &request);
-    let data::SearchAnswer { documents, found } = replica.blocking(scan)?;
+    let (mut documents, mut found) = (Vec::new(), 0);
+    for (at, replica) in holders.replicas.iter().enumerate() {
+        let mut apps = crate::data::apps(&**replica, request.app.clone()).await?;
+        // Each version of a file would match its name.
+        apps.retain(|one| request.app.is_some() || one != crate::files::APP);
+        let holds = |app: &str, path: &str| holders.position(app, path) == at;
+        let part = replica.blocking(|| {
+            rhizome_request::search(&*replica.snapshot(Rows::Documents), &apps, &request, &holds)
+        })?;
+        documents.extend(part.documents);
+        found += part.found;
+    }
+    if !holders.is_single() {
+        documents.shared_sort_by(|a, b| (&a.app, &a.path).cmp(&(&b.app, &b.path)));
+        documents.truncate(search_limit(limit) as usize);
+    }
     let hit = |data::Found { app, path, title, excerpt }| Hit {
         app,
         path,

@@ -20,11 +20,13 @@ const SHOWN_MAX: u64 = 1_000;
 const BEFORE: usize = 24;
 const AFTER: usize = 72;
 
-/// Finds documents of these apps that hold all words.
+/// Finds documents of these apps that hold all words, among those that `is_read` selects by app and
+/// path.
 pub fn search(
     index: &dyn Index,
     apps: &[String],
     request: &SearchRequest,
+    is_read: &dyn Fn(&str, &str) -> bool,
 ) -> Result<SearchAnswer, ApiError> {
     let words: Vec<String> = request.words.split_whitespace().map(fold).collect();
     if words.iter().all(String::is_empty) || request.limit == Some(0) {
@@ -37,6 +39,7 @@ pub fn search(
     for app in apps {
         Walk::new(index, app, collection.as_ref(), None).each(|path, record| {
             let fields = record.value.as_deref().filter(|_| !crate::is_note(app, &path));
+            let fields = fields.filter(|_| is_read(app, path.as_str()));
             let Some(excerpt) = fields.and_then(|fields| find(fields, &words)) else { return true };
             answer.found += 1;
             if answer.found <= limit {

@@ -12,7 +12,7 @@ use rhizome_api::binding::Binding;
 use rhizome_api::proposal::Prefer;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::Gather;
-use rhizome_doc::{Documents, Mutation, Record};
+use rhizome_doc::{Documents, Mutation, Record, Scope};
 use rhizome_lines::{Kind, scrub};
 use rhizome_log::Index;
 use rhizome_request::walk::Walk;
@@ -53,6 +53,15 @@ pub fn canonical(path: &str) -> Result<String, ApiError> {
 #[must_use]
 pub fn is_within(path: &str, root: &str) -> bool {
     path.strip_prefix(root).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+/// Whether a query that is not routed to a binding's space may still find its documents.
+#[must_use]
+pub fn is_in_scope(binding: &Binding, app: &str, scope: &Scope) -> bool {
+    let parent = binding.path.rsplit_once('/').map(|(parent, _)| parent);
+    !binding.unbinding
+        && binding.app == app
+        && scope.collection().is_none_or(|collection| parent == Some(collection.as_str()))
 }
 
 /// The id of the space that holds all of `paths`, or `None` if they are private.
@@ -162,6 +171,45 @@ impl Transfer<'_> {
     pub fn paths(&self) -> Result<BTreeSet<DocPath>, ApiError> {
         let on = |index| paths_within(index, &self.binding.app, &self.binding.path);
         Ok(on(self.private)?.into_iter().chain(on(self.shared)?).gather())
+    }
+
+    /// Whether the space has documents at the path, and this member has never sent any there. The
+    /// member may then only want to see them.
+    ///
+    /// # Errors
+    ///
+    /// Fails if an index cannot be read.
+    pub fn is_joining(&self) -> Result<bool, ApiError> {
+        Ok(!self.has_sent()?
+            && !paths_within(self.shared, &self.binding.app, &self.binding.path)?.is_empty())
+    }
+
+    /// Whether this member has sent a document through the binding.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the index cannot be read.
+    pub fn has_sent(&self) -> Result<bool, ApiError> {
+        let own = keyring_path(self.binding);
+        Ok(paths_within(self.private, KEYRING_APP, own.as_str())?.iter().any(|it| *it != own))
+    }
+
+    /// The private documents that binding would write to the space, and a digest of them.
+    ///
+    /// # Errors
+    ///
+    /// Fails if an index cannot be read.
+    pub fn outgoing(&self) -> Result<(Vec<String>, String), ApiError> {
+        let (mut paths, mut digest) = (Vec::new(), [0; 32]);
+        for path in paths_within(self.private, &self.binding.app, &self.binding.path)? {
+            if self.step(&path, [0; 16])?.write.is_some() {
+                let fields = record(self.private, &self.binding.app, &path)?.value;
+                let text = format!("{path}\0{}", fields_json(&fields.unwrap_or_default()));
+                digest = rhizome_seal::keyed_hash(&digest, "rhizome bind list v1", text.as_bytes());
+                paths.push(path.to_string());
+            }
+        }
+        Ok((paths, HEXLOWER.encode(&digest)))
     }
 
     /// Plans one document. `actor` must be random.

@@ -3,6 +3,7 @@
 use crate::context::Context;
 use crate::format::{clean_line, counted};
 use crate::look::Look;
+use crate::prompt;
 use crate::render::done;
 use crate::table::Table;
 use clap::Args;
@@ -22,11 +23,33 @@ pub(crate) struct BindingArgs {
     app: Option<String>,
 }
 
-pub(super) async fn bind(context: &Context, args: BindingArgs) -> Result<(), ApiError> {
-    let BindingArgs { space, path, app } = args;
+pub(super) async fn bind(
+    context: &Context,
+    BindingArgs { space, path, app }: BindingArgs,
+    keep_private: bool,
+) -> Result<(), ApiError> {
+    let context = &context.staying().await?;
     let render = summary(format!("Bound {path} to {space}"), "copied");
-    let answer =
-        context.answer::<api::SpaceBind>(&BindRequest { space, app, path }, render).await?;
+    let mut request = BindRequest { space, app, path, keep_private, ..BindRequest::default() };
+    if !keep_private && (context.yes || context.may_ask()) {
+        let preview = BindRequest { dry_run: true, ..request.clone() };
+        let own = context.client().await?.call::<api::SpaceBind>(&preview).await?.0;
+        if !own.withheld.is_empty() {
+            let count = counted(own.withheld.len() as u64, "document", "documents");
+            let lines = own.withheld.iter().map(|path| format!("\n  {}", clean_line(path)));
+            context.say(&format!("To share: {count}{}", lines.collect::<String>()));
+            prompt::confirm(context, "Share them? --keep-private binds without them.").await?;
+        }
+        request.digest = own.digest;
+    }
+    let answer = context.answer::<api::SpaceBind>(&request, render).await?;
+    if !answer.withheld.is_empty() {
+        let count = counted(answer.withheld.len() as u64, "document", "documents");
+        context.warn(&format!(
+            "kept {count} of yours private, and hidden until you unbind; \
+            repeat the command with --yes to share them"
+        ));
+    }
     for path in answer.collisions.iter().map(|path| clean_line(path)) {
         context.warn(&format!("the space has a different {path}; yours returns when you unbind"));
     }

@@ -3,15 +3,16 @@
 //! What changed is taken only when the reader has room for it, so that a slow one skips states and
 //! never sees one twice.
 
+mod merged;
+
+use merged::Merged;
 use rhizome_api::data::{WatchEvent, WatchRequest};
 use rhizome_api::{ApiError, Empty, Problem};
 use rhizome_doc::Kind;
 use rhizome_node::Caller;
 use rhizome_node::api_error;
 use rhizome_node::identity::Identity;
-use rhizome_node::identity::facts::FactsCache;
-use rhizome_node::listeners::result_set::{Delta, ResultSet};
-use rhizome_node::listeners::subscription::Subscription;
+use rhizome_node::listeners::result_set::ResultSet;
 use rhizome_request::{change_json, target_of};
 use rhizome_sharing::binding::{holder, moved};
 use std::sync::Arc;
@@ -28,13 +29,13 @@ pub async fn watch(
     let target = target_of(&request.path, &request.selection)?;
     let paths = Vec::from_iter(target.path());
     let mut identity = holder(node, &named, &app, &paths).await?;
-    let mut subscription = Subscription::open(&identity, &app, &target).await?;
+    let mut subscription = Merged::open(caller, &identity, &app, &target).await?;
     let mut result = ResultSet::new(&app, &target).map_err(|error| api_error::query(&error))?;
     let mut is_first = true;
     loop {
         let gone = |_| ApiError::new(Problem::INTERRUPTED, "the client disconnected");
         let room = identity.handle.while_open(events.reserve()).await?.map_err(gone)?;
-        let is_news = result.stage(take(&mut subscription, &identity).await?, request.metadata);
+        let is_news = result.stage(subscription.take(&identity).await?, request.metadata);
         if std::mem::take(&mut is_first) || is_news {
             room.send(snapshot(&mut result, request.metadata));
         }
@@ -42,26 +43,15 @@ pub async fn watch(
             biased;
             () = caller.leaves(&named.handle) => named = successor(caller, &named)?,
             () = moved(node, named.id(), &app, &paths, identity.id()) => {}
-            is_open = subscription.changed(request.metadata) => {
-                if is_open {
+            is_valid = subscription.changed(node, request.metadata) => {
+                if is_valid? {
                     continue;
                 }
-                let message = "the identity was closed; restart the listener";
-                return Err(ApiError::new(Problem::ABORTED, message));
             }
         }
         identity = holder(node, &named, &app, &paths).await?;
-        subscription = Subscription::open(&identity, &app, &target).await?;
+        subscription = Merged::open(caller, &identity, &app, &target).await?;
     }
-}
-
-/// What changed. A reader may be told of a document only once, so its durability is the newest.
-async fn take(subscription: &mut Subscription, identity: &Identity) -> Result<Delta, ApiError> {
-    let mut delta = subscription.take().map_err(|error| api_error::query(&error))?;
-    if delta.entries.values().flatten().any(|entry| entry.doc.pending) {
-        subscription.review(&mut delta, &*FactsCache::of(identity).await?);
-    }
-    Ok(delta)
 }
 
 fn snapshot(result: &mut ResultSet, metadata: bool) -> WatchEvent {

@@ -6,16 +6,21 @@ use crate::{Pending, Platform};
 use rhizome_api::binding::{BindRequest, Binding, BindingsAnswer, TransferAnswer, UnbindRequest};
 use rhizome_api::{ApiError, Empty, Problem, word};
 use rhizome_doc::{Batch, Mutation};
+use rhizome_replica::Replica;
 use rhizome_request::api_error;
 use rhizome_schema::DocPath;
 use rhizome_space::KEYRING_APP;
 use rhizome_space::binding::{Step, Transfer, canonical, is_within, remove, save};
+use std::time::Duration;
 
 /// Documents in flight. Their writes share disk syncs.
 const CONCURRENCY: usize = 32;
 
 /// Deletions in one event. They fit even with the longest paths.
 const DELETIONS_PER_BATCH: usize = 100;
+
+/// How long binding waits to learn which documents the space has.
+const CATCH_UP_WAIT: Duration = Duration::from_secs(5);
 
 impl Spaces<'_> {
     /// Lists the bindings. An app sees its own, to spaces that it may use.
@@ -39,7 +44,7 @@ impl Spaces<'_> {
     /// path overlaps another binding, or a document cannot be copied.
     pub(super) async fn bind(&self, request: BindRequest) -> Result<TransferAnswer, ApiError> {
         let space = &*self.manageable(&request.space)?.when_opened().await?;
-        let (app, path) = (rhizome_request::app(request.app)?, canonical(&request.path)?);
+        let (app, path) = (rhizome_request::app(request.app.clone())?, canonical(&request.path)?);
         if path.starts_with("rhizome.") || app == rhizome_files::APP {
             // Streams, schemas and files are not read through bindings.
             let message = format!("cannot bind `{path}`: the collection is reserved");
@@ -55,11 +60,45 @@ impl Spaces<'_> {
         if let Some(other) = self.platform().bindings(Freshness::Current)?.iter().find(overlaps) {
             return Err(still_bound(other));
         }
+        if let Some(withheld) = self.withheld(&binding, space, &request).await? {
+            if !request.dry_run {
+                self.store(vec![save(&binding)]).await?;
+            }
+            return Ok(withheld);
+        }
         let first = self.transfer(&binding, space).await?;
         self.store(vec![save(&binding)]).await?;
         // Picks up what apps wrote to the private copy before the redirection began.
         let second = self.transfer(&binding, space).await?;
         Ok(TransferAnswer { changed: first.changed + second.changed, ..second })
+    }
+
+    /// The answer for a request that must not share the member's documents.
+    async fn withheld(
+        &self,
+        binding: &Binding,
+        space: &dyn Platform,
+        request: &BindRequest,
+    ) -> Result<Option<TransferAnswer>, ApiError> {
+        let person = &*self.platform().identity();
+        let plan = Transfer { binding, private: person.index(), shared: space.index() };
+        let is_current = match person.blocking(|| plan.has_sent())? {
+            true => true,
+            false => {
+                let current = space.until(Box::new(Replica::is_current));
+                space.timeout(CATCH_UP_WAIT, current).await.transpose()?.is_some()
+            }
+        };
+        let (withheld, digest) = person.blocking(|| plan.outgoing())?;
+        if request.digest.as_ref().is_some_and(|approved| *approved != digest) {
+            let message = "the documents have changed since they were listed";
+            return Err(ApiError::new(Problem::ABORTED, message).hint("review them again"));
+        }
+        let is_approved = request.digest.is_some()
+            || withheld.is_empty()
+            || is_current && !person.blocking(|| plan.is_joining())?;
+        let answer = TransferAnswer { withheld, digest: Some(digest), ..TransferAnswer::default() };
+        Ok((request.dry_run || request.keep_private || !is_approved).then_some(answer))
     }
 
     /// Ends the redirection, and merges the space's changes into the private copy. Fails if the
