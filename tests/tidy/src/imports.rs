@@ -474,6 +474,7 @@ pub const TABLE: &[Row] = &[
             "trunk/daemon/home",
             "trunk/daemon/node",
             "trunk/daemon/sharing",
+            "trunk/daemon/service",
         ],
     ),
     io(
@@ -499,6 +500,7 @@ pub const TABLE: &[Row] = &[
             "trunk/documents/files",
             "trunk/documents/api",
             "trunk/documents/request",
+            "trunk/documents/publish",
             "trunk/documents/handlers",
             "trunk/sites/location",
             "trunk/daemon/home",

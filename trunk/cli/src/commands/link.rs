@@ -6,14 +6,18 @@ use crate::format::{clean_line, read_bytes, read_span};
 use crate::progress::Progress;
 use crate::prompt;
 use crate::render::link as render;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{ArgGroup, Args, Subcommand};
 use rhizome_api::link::{
     LinkCreateRequest, LinkDisableRequest, LinkEvent, LinkIdRequest, LinkSource, LinkState,
+    LinkUpdateRequest,
 };
+use rhizome_api::outgoing::Include;
 use rhizome_api::{
     AdminLinkDisable, AdminLinkEnable, AdminLinkList, ApiError, Empty, Exit, LinkCreate, LinkList,
-    LinkRevoke, Method, Secret,
+    LinkRevoke, LinkUpdate, Method, Secret,
 };
+use rhizome_pod::Client;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -22,6 +26,7 @@ pub(crate) const EXAMPLES: &str = "Examples:
   rhizome link create ~/Documents/lease.pdf
   rhizome link create Photos/Trip --expires 7d --password-file -
   rhizome link create --album Wedding
+  rhizome link update 3f9a1c0e
   rhizome link revoke 3f9a1c0e
 
 To add one of your own devices, use: rhizome device link
@@ -32,6 +37,8 @@ To add one of your own devices, use: rhizome device link
 pub(crate) enum LinkCommand {
     /// Create a read-only link to a file, folder, note or album.
     Create(CreateArgs),
+    /// Show what has changed in a link's source, and publish it.
+    Update(UpdateArgs),
     /// List your links.
     List,
     /// End a link, and delete its copy from the cloud peer.
@@ -63,7 +70,13 @@ pub(crate) struct CreateArgs {
     /// Share photos and videos unchanged, with their locations.
     #[arg(long)]
     originals: bool,
-    /// Share only the present contents, not later changes.
+    /// Also share what is withheld by default.
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = include_parser())]
+    include: Vec<Include>,
+    /// Publish later edits of a file or note. Directories and albums always follow.
+    #[arg(long, conflicts_with = "snapshot")]
+    follow: bool,
+    /// Keep the present contents, even if you delete them later.
     #[arg(long)]
     snapshot: bool,
     /// Stop serving after this much [default: 20 times its size, at least 10GiB].
@@ -73,6 +86,31 @@ pub(crate) struct CreateArgs {
     #[arg(long)]
     peer: Option<String>,
     /// List the files, and create nothing.
+    #[arg(long)]
+    dry_run: bool,
+}
+
+/// Flags of `link update`.
+#[derive(Args, Debug)]
+pub(crate) struct UpdateArgs {
+    /// The link's address, its id, or the start of its id.
+    link: String,
+    /// Show this path from now on.
+    #[arg(group = "source")]
+    path: Option<String>,
+    /// Show this note from now on, as after it has moved into the --space.
+    #[arg(long, group = "source", value_name = "DOCUMENT")]
+    note: Option<String>,
+    /// Show this album from now on.
+    #[arg(long, group = "source")]
+    album: Option<String>,
+    /// Also share what is withheld by default.
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = include_parser())]
+    include: Vec<Include>,
+    /// The password for a new address, after a device was removed; - asks for it.
+    #[arg(long, value_name = "FILE")]
+    password_file: Option<PathBuf>,
+    /// Show the difference, and publish nothing.
     #[arg(long)]
     dry_run: bool,
 }
@@ -102,6 +140,7 @@ impl LinkCommand {
     pub(crate) const fn method(&self) -> &'static str {
         match self {
             Self::Create(_) => LinkCreate::NAME,
+            Self::Update(_) => LinkUpdate::NAME,
             Self::List => LinkList::NAME,
             Self::Revoke { .. } => LinkRevoke::NAME,
         }
@@ -140,6 +179,7 @@ impl AdminLinkCommand {
 pub(super) async fn perform(command: LinkCommand, context: &Context) -> Result<Exit, ApiError> {
     match command {
         LinkCommand::Create(args) => create(args, &context.staying().await?).await,
+        LinkCommand::Update(args) => update(args, &context.staying().await?).await,
         LinkCommand::List => list(context).await,
         LinkCommand::Revoke { link } => {
             let request = LinkIdRequest { id: id_of(&link) };
@@ -160,37 +200,104 @@ fn id_of(link: &str) -> String {
     address.rsplit('/').next().unwrap_or_default().to_owned()
 }
 
-async fn create(args: CreateArgs, context: &Context) -> Result<Exit, ApiError> {
-    let (client, source) = match (args.note, args.album) {
-        (Some(note), _) => (context.client().await?, LinkSource::Note { note }),
-        (_, Some(album)) => (context.client().await?, LinkSource::Album { album }),
-        (None, None) => {
-            let at = Location::of(&args.path.unwrap_or_default(), context).await?;
-            (at.client, LinkSource::Path { folder: at.folder.id, path: at.path })
-        }
-    };
-    let password = match &args.password_file {
-        Some(file) => Some(password(file, context).await?),
-        None => None,
-    };
-    let request = LinkCreateRequest {
-        source,
-        expires_in_s: args.expires.map(|span| span.as_secs()),
-        password,
-        originals: args.originals,
-        snapshot: args.snapshot,
-        traffic_bytes_max: args.traffic,
-        peer: args.peer,
-        dry_run: args.dry_run,
-    };
-    let events = client.stream::<LinkCreate>(&request).await?;
-    let answer = Progress::follow(context, "files", events, |progress, event| {
+pub(super) fn include_parser() -> impl TypedValueParser<Value = Include> {
+    let kinds = ["private", "ignored", "archived", "comments", "properties", "locations"];
+    PossibleValuesParser::new(kinds).try_map(|kind| serde_json::from_value(kind.into()))
+}
+
+/// The source that the arguments name, and a client for its space.
+async fn source(
+    [path, note, album]: [Option<String>; 3],
+    context: &Context,
+) -> Result<(Client, Option<LinkSource>), ApiError> {
+    if let Some(path) = path {
+        let at = Location::of(&path, context).await?;
+        return Ok((at.client, Some(LinkSource::Path { folder: at.folder.id, path: at.path })));
+    }
+    let note = note.map(|note| LinkSource::Note { note });
+    Ok((context.client().await?, note.or(album.map(|album| LinkSource::Album { album }))))
+}
+
+/// Calls a method that uploads, and shows its progress.
+async fn upload<M: Method<Event = LinkEvent, Answer: Clone>>(
+    client: &Client,
+    request: &M::Request,
+    context: &Context,
+) -> Result<M::Answer, ApiError> {
+    let events = client.stream::<M>(request).await?;
+    Progress::follow(context, "files", events, |progress, event| {
         let LinkEvent::Uploading { files, total, bytes } = event;
         progress.set(files, Some(total), bytes);
     })
-    .await?;
+    .await
+}
+
+/// Whether the user sees the list before it is published.
+const fn asks(context: &Context, dry_run: bool) -> bool {
+    context.may_ask() && !context.yes && !dry_run
+}
+
+async fn create(args: CreateArgs, context: &Context) -> Result<Exit, ApiError> {
+    let (client, source) = source([args.path, args.note, args.album], context).await?;
+    let asks = asks(context, args.dry_run);
+    let mut request = LinkCreateRequest {
+        source: source.expect("the arguments require a source"),
+        expires_in_s: args.expires.map(|span| span.as_secs()),
+        password: None,
+        originals: args.originals,
+        snapshot: args.snapshot,
+        follow: args.follow,
+        include: args.include,
+        digest: None,
+        traffic_bytes_max: args.traffic,
+        peer: args.peer,
+        dry_run: true,
+    };
+    if asks {
+        let planned = upload::<LinkCreate>(&client, &request, context).await?;
+        context.must_say(render::planned(&planned, args.snapshot, false).trim_end());
+        prompt::confirm(context, "Create the link?").await?;
+        request.digest = Some(planned.list.digest);
+    }
+    if let Some(file) = &args.password_file {
+        request.password = Some(password(file, context).await?);
+    }
+    request.dry_run = args.dry_run;
+    let answer = upload::<LinkCreate>(&client, &request, context).await?;
     if !context.json {
-        context.print(&render::created(&answer, &context.data));
+        context.print(&match &answer.link {
+            Some(link) => render::created(&answer, link, !asks, &context.data),
+            None => render::planned(&answer, args.snapshot, true),
+        });
+    }
+    Ok(if answer.omitted.is_empty() { Exit::Ok } else { Exit::Partial })
+}
+
+async fn update(args: UpdateArgs, context: &Context) -> Result<Exit, ApiError> {
+    let (client, source) = source([args.path, args.note, args.album], context).await?;
+    let (id, include, asks) = (id_of(&args.link), args.include, asks(context, args.dry_run));
+    let mut request =
+        LinkUpdateRequest { id, source, include, dry_run: true, ..LinkUpdateRequest::default() };
+    let mut password_file = args.password_file;
+    if asks {
+        let planned = upload::<LinkUpdate>(&client, &request, context).await?;
+        context.must_say(render::difference(&planned, false).trim_end());
+        prompt::confirm(context, "Update the link?").await?;
+        if planned.new_address && planned.link.has_password {
+            password_file.get_or_insert_with(|| "-".into());
+        }
+        request.digest = Some(planned.digest);
+    }
+    if let Some(file) = &password_file {
+        request.password = Some(password(file, context).await?);
+    }
+    request.dry_run = args.dry_run;
+    let answer = upload::<LinkUpdate>(&client, &request, context).await?;
+    if !context.json {
+        context.print(&match args.dry_run {
+            true => render::difference(&answer, true),
+            false => render::updated(&answer, !asks, &context.data),
+        });
     }
     Ok(if answer.omitted.is_empty() { Exit::Ok } else { Exit::Partial })
 }

@@ -56,7 +56,13 @@ pub(crate) enum SpaceCommand {
     #[command(flatten)]
     Share(share::ShareCommand),
     /// Share a private document or collection with a space.
-    Bind(binding::BindingArgs),
+    Bind {
+        #[command(flatten)]
+        binding: binding::BindingArgs,
+        /// Only see the space's documents there, and share none of those that you have now.
+        #[arg(long)]
+        keep_private: bool,
+    },
     /// Make a bound path private again, merging the space's changes.
     Unbind {
         #[command(flatten)]
@@ -211,7 +217,7 @@ impl SpaceCommand {
             Self::Invite(InviteArgs { to: Some(_), .. }) => api::SpaceSend::NAME,
             Self::Invite(_) => api::SpaceInvite::NAME,
             Self::Share(_) => share::ShareCommand::METHOD,
-            Self::Bind(_) => api::SpaceBind::NAME,
+            Self::Bind { .. } => api::SpaceBind::NAME,
             Self::Unbind { .. } => api::SpaceUnbind::NAME,
             Self::Bindings => api::SpaceBindings::NAME,
             Self::Uninvite { .. } => api::SpaceUninvite::NAME,
@@ -262,7 +268,7 @@ pub(super) async fn perform(command: SpaceCommand, context: &Context) -> Result<
         C::Contact(command) => return contact::perform(command, context).await,
         C::Invite(args) => return invite(context, args).await,
         C::Share(command) => return command.perform(context).await,
-        C::Bind(args) => binding::bind(context, args).await?,
+        C::Bind { binding, keep_private } => binding::bind(context, binding, keep_private).await?,
         C::Unbind { binding, no_merge } => binding::unbind(context, binding, no_merge).await?,
         C::Bindings => binding::list(context).await?,
         C::Uninvite { target: Target { space }, invite } => {
@@ -395,6 +401,7 @@ async fn leave(
     if request.force {
         warn(context, &space);
     }
+    share::warn_of_copies(context, &space).await?;
     prompt::confirm(context, &question).await?;
     if !request.force && !space.can_send() {
         warn_of_unsaved(context, &space).await?;

@@ -110,8 +110,8 @@ pub struct Share {
     /// Why a pod has ended it.
     #[serde(default)]
     pub reason: Option<String>,
-    /// The first 100 files that stay behind because they cannot be cleaned.
-    pub uncleaned: Vec<WithheldFile>,
+    /// The first 100 approved files that it does not copy, such as those that cannot be cleaned.
+    pub left_out: Vec<WithheldFile>,
     /// The number of its copies in the space. Null if this pod cannot read the space.
     #[serde(default)]
     pub copies: Option<u64>,

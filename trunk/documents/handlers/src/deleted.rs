@@ -76,6 +76,9 @@ async fn describe(
 ) -> Result<(), ApiError> {
     let (progress, mut reader) = (replica.progress().await?, HistoryReader::default());
     for entry in entries {
+        if history::is_expired(replica, Some(app), &entry.path)? {
+            continue;
+        }
         let past = history::past(replica, Some(app.to_owned()), &entry.path)?;
         let Some(deletion) = past.deletion() else { continue };
         entry.by = progress.name(&deletion.log.author);

@@ -1,6 +1,7 @@
 //! The history of a document: listing its changes, and reading or restoring an earlier version.
 
 use crate::context::Context;
+use crate::files::Versions;
 use crate::platform::Platform;
 use crate::quarantine;
 use crate::write::{self, Wait};
@@ -9,11 +10,11 @@ use rhizome_api::data::{
     WriteAnswer,
 };
 use rhizome_api::{ApiError, Problem};
-use rhizome_doc::{Batch, HistoryEntry as Change};
+use rhizome_doc::{Batch, Documents, HistoryEntry as Change, Record};
 use rhizome_engine::{HistoryReader, Opened, record_at_start};
 use rhizome_log::{LogId, OpenEvent};
 use rhizome_replica::{Access, Replica};
-use rhizome_request::Past;
+use rhizome_request::{Past, api_error};
 
 /// Maximum number of events read in one query of the replica, which blocks writers.
 pub(crate) const LOOK_EVENTS: usize = 16;
@@ -125,7 +126,28 @@ pub(crate) fn past(
     app: Option<String>,
     path: &str,
 ) -> Result<Past, ApiError> {
+    if is_expired(replica, app.as_deref(), path)? {
+        let message = format!("`{path}` has expired, so its history cannot be read");
+        return Err(ApiError::new(Problem::PRECONDITION, message));
+    }
     replica.blocking(|| Past::of(replica.index(), app, path))
+}
+
+/// Whether a space has deleted this version or pack of a folder. Its history has the keys of
+/// contents that may have been withdrawn from the members.
+pub(crate) fn is_expired(
+    replica: &dyn Platform,
+    app: Option<&str>,
+    path: &str,
+) -> Result<bool, ApiError> {
+    if !replica.is_space() || app != Some(rhizome_files::APP) {
+        return Ok(false);
+    }
+    let path = rhizome_request::document(path)?;
+    let record = Documents::new(rhizome_files::APP).record(replica.index(), &path);
+    let record = record.map_err(|error| api_error::documents(&error))?;
+    let is_deleted = |it: Record| it.value.is_none_or(|fields| Versions::is_remnant(&fields));
+    Ok(path.segments().next() == Some(rhizome_files::FOLDERS) && record.is_some_and(is_deleted))
 }
 
 /// A document's history, and its events up to the one that the request names.

@@ -2,21 +2,35 @@
 //! from. See `docs/format/shares.md`.
 //!
 //! - `record`: the private document of one share
+//! - `create`, `target`, `report`: the `share.*` methods
 //! - `worker`: the task of one identity, and which pod is in charge
-//! - `plan`, `files`: copying files, one way
+//! - `files`, `survey`, `transfer`: copying files, one way
+//! - `plan`, `traces`, `ids`, `taken`: what to copy and delete, without IO
 //! - `merge`, `note`: merging a note's text, both ways
+//! - `name`: giving a note's copy the name of its original
 
+mod create;
 mod files;
+mod ids;
 mod merge;
+mod name;
 mod note;
+mod origin;
 mod plan;
 mod record;
+mod report;
+mod survey;
+mod taken;
+mod target;
+mod traces;
+mod transfer;
+mod upgrade;
 mod worker;
 
 use record::{Share, State};
 use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, Problem};
-use rhizome_node::{Features, Identity, IdentityHook, Node};
+use rhizome_node::{Features, Identity, IdentityHook, Node, add_methods};
 use std::sync::Arc;
 
 /// The name of the check in `status`.
@@ -42,6 +56,11 @@ impl Progress {
 
 pub(crate) fn register(features: &mut Features) {
     features.add_hook(Hook);
+    add_methods! { features;
+        plain ShareCreate => create::create;
+        plain ShareStop => report::stop;
+        bare ShareList => report::list;
+    }
 }
 
 struct Hook;
@@ -59,15 +78,26 @@ impl IdentityHook for Hook {
             return Vec::new();
         }
         let warning = |detail| Finding::warning(CHECK, detail, "rhizome space shares".to_owned());
-        let stalled = |Share { title, problem, state, .. }| {
-            let detail = format!("the shared copy of {title} is not up to date: {}", problem?);
-            (state == State::Stalled).then(|| warning(detail))
+        let stalled = |share: Share| {
+            let title = &share.title;
+            if share.stopped {
+                let detail = format!("the space has not confirmed the withdrawal of {title}");
+                return share.is_withdrawing().then(|| warning(detail));
+            }
+            let stall = share.problem.filter(|_| share.state == State::Stalled);
+            let problem = share.question.as_deref().map(unanswered).or(stall)?;
+            Some(warning(format!("the shared copy of {title} is not up to date: {problem}")))
         };
-        match Share::live(identity) {
+        match Share::tended(identity) {
             Ok(shares) => shares.into_iter().filter_map(stalled).collect(),
             Err(error) => vec![warning(format!("cannot list the shares: {}", error.message))],
         }
     }
+}
+
+/// The problem of a share that has a question.
+fn unanswered(question: &str) -> String {
+    format!("{question}; share the path again to continue, or unshare it")
 }
 
 fn stall(reason: impl Into<String>) -> ApiError {

@@ -1,52 +1,59 @@
-//! `rhizome space share`, `unshare` and `shares`. They write and read the records that pods act
-//! on; see `docs/format/shares.md`.
+//! `rhizome space share`, `unshare` and `shares`.
 
 use crate::commands::folder::locate::Location;
+use crate::commands::link::include_parser;
 use crate::context::Context;
-use crate::format::clean_line;
+use crate::format::{clean_line, counted};
+use crate::prompt;
 use crate::table::Table;
-use clap::Subcommand;
-use rhizome_api::files::{CreateRequest, Kind, StatRequest};
-use rhizome_api::space::SpaceRequest;
+use clap::{Args, Subcommand};
+use rhizome_api::link::LinkSource;
+use rhizome_api::outgoing::{Include, OutgoingAnswer, OutgoingRequest, WithheldFile};
+use rhizome_api::share::{Share, ShareCreateRequest, ShareState, ShareStopRequest, SharesAnswer};
+use rhizome_api::space::{SpaceInfo, SpaceRequest};
 use rhizome_api::{self as api, ApiError, Empty, Exit, Method, Problem};
-use rhizome_files::{APP, FileId};
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 
-const NOTES: &str = "This does not share a vault's notes: share them from Notes in the console";
+/// The most paths of each kind that a command prints.
+const SHOWN_MAX: usize = 100;
+
+const NOTES: &str = "a vault's note: share it from Notes in the console";
 
 /// The verbs for files and notes that are shared in place.
 #[derive(Debug, Subcommand)]
 pub(crate) enum ShareCommand {
     /// Copy a private folder, directory or file to a space, and keep the copy up to date.
-    Share {
-        /// Name or id of the space.
-        #[arg(id = "target", value_name = "SPACE")]
-        space: String,
-        /// A path in a synced folder, or FOLDER/PATH.
-        path: String,
-    },
-    /// Stop updating a shared copy. The members keep it.
+    Share(ShareArgs),
+    /// Stop updating a shared copy. The members keep it, unless you withdraw it.
     Unshare {
         /// The share's id, or the start of it.
         id: String,
+        /// Also delete the copies from the space. The members' own edits stay.
+        #[arg(long)]
+        withdraw: bool,
     },
     /// List the files and notes that you share with spaces.
-    Shares,
+    Shares {
+        /// Also list the shares that you have stopped, if their files are still in the space.
+        #[arg(long)]
+        all: bool,
+    },
 }
 
-#[derive(Default, Deserialize, Serialize)]
-#[serde(default)]
-struct Share {
-    id: String,
-    title: String,
+/// Flags of `space share`.
+#[derive(Args, Debug)]
+pub(crate) struct ShareArgs {
+    /// Name or id of the space.
+    #[arg(id = "target", value_name = "SPACE")]
     space: String,
-    source: Value,
-    state: Option<String>,
-    problem: Option<String>,
-    stopped: bool,
-    reason: Option<String>,
+    /// A path in a synced folder, or FOLDER/PATH.
+    path: String,
+    /// Share photos and videos unchanged, with their locations.
+    #[arg(long)]
+    originals: bool,
+    /// Also share these kinds, which are withheld by default.
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = include_parser())]
+    include: Vec<Include>,
 }
 
 impl ShareCommand {
@@ -55,120 +62,172 @@ impl ShareCommand {
 
     pub(super) async fn perform(self, context: &Context) -> Result<Exit, ApiError> {
         match self {
-            Self::Share { space, path } => share(context, space, &path).await?,
-            Self::Unshare { id } => unshare(context, &id).await?,
-            Self::Shares => return list(context).await,
+            Self::Share(args) => share(&context.staying().await?, args).await.map(|()| Exit::Ok),
+            Self::Unshare { id, withdraw } => {
+                unshare(context, ShareStopRequest { id, withdraw }).await
+            }
+            Self::Shares { all } => list(context, all).await,
         }
-        Ok(Exit::Ok)
     }
 }
 
-async fn share(context: &Context, space: String, path: &str) -> Result<(), ApiError> {
-    let at = Location::of(path, context).await?.scanned(context).await?;
+/// Says which copies stay with the other members after leaving a space.
+pub(super) async fn warn_of_copies(context: &Context, space: &SpaceInfo) -> Result<(), ApiError> {
+    // A pod inside an app may have no shares, and must still let its owner leave.
+    let listed = context.client().await?.call::<api::ShareList>(&Empty {}).await;
+    let shares = listed.map(|(answer, _)| answer.shares).unwrap_or_default();
+    for share in shares.iter().filter(|it| it.space == space.id && !it.readers.is_empty()) {
+        let (title, readers) = (&share.title, share.readers.join(", "));
+        let text = match share.copies {
+            Some(0) => continue,
+            Some(count) => format!(
+                "{} of {title} with {readers}; to delete them first: \
+                rhizome space unshare {} --withdraw",
+                counted(count, "file stays", "files stay"),
+                short(share),
+            ),
+            None => format!("the shared copy of {title} stays with {readers}"),
+        };
+        context.warn(&clean_line(&text));
+    }
+    Ok(())
+}
+
+async fn share(context: &Context, args: ShareArgs) -> Result<(), ApiError> {
+    let at = Location::of(&args.path, context).await?.scanned(context).await?;
     let Location { client, folder, path, .. } = at;
     if folder.space.is_some() {
         let message = format!("cannot share {}: it is already in a space", folder.name);
         return Err(ApiError::new(Problem::USAGE, message));
     }
-    let space = client.call::<api::SpaceShow>(&SpaceRequest { space }).await?.0;
-    let (mut title, mut is_file) = (folder.name, false);
-    if let Some(name) = path.rsplit('/').next().filter(|name| !name.is_empty()) {
-        let stat = StatRequest { folder: folder.id.clone(), path: path.clone(), ..<_>::default() };
-        let kind = match client.call::<api::FilesStat>(&stat).await {
-            Err(error) if folder.notes && error.id == Problem::FILE_NOT_FOUND.id => {
-                let message = format!("{}. {NOTES}", error.message);
-                return Err(ApiError::new(Problem::FILE_NOT_FOUND, message).hint("rhizome open"));
-            }
-            found => found?.0.kind,
-        };
-        is_file = kind != Kind::Directory;
-        if is_file && (kind != Kind::File || name.starts_with('.')) {
-            let message = format!("cannot share {name}: a space syncs no hidden files or links");
-            return Err(ApiError::new(Problem::USAGE, message));
-        }
-        name.clone_into(&mut title);
+    let space = client.call::<api::SpaceShow>(&SpaceRequest { space: args.space }).await?.0;
+    let source = LinkSource::Path { folder: folder.id.clone(), path: path.clone() };
+    let include = [args.include, Vec::from_iter(args.originals.then_some(Include::Locations))];
+    let preview = OutgoingRequest { source, include: include.concat() };
+    let list = client.call::<api::FilesOutgoing>(&preview).await?.0;
+    context.say(describe(&list).trim_end());
+    if context.may_ask() {
+        let others = space.members.iter().filter(|it| !it.me).map(|it| format!("{}, ", it.name));
+        let readers = format!("{}anyone who joins later", others.collect::<String>());
+        let question = format!("Share this, and later changes, with {} ({readers})?", space.name);
+        prompt::confirm(context, &clean_line(&question)).await?;
     }
-    let name = if is_file { "Shared files".to_owned() } else { title.clone() };
-    let in_space = client.clone().in_space(&space.id);
-    let target = in_space.call::<api::FilesCreate>(&CreateRequest { name }).await?.0;
-    let source = json!({"kind": "files", "folder": folder.id, "path": path, "target": target.id});
-    let is_same = |it: &Share| !it.stopped && it.space == space.id && it.source == source;
-    let id = match all(context).await?.into_iter().find(is_same) {
-        Some(existing) if existing.problem.is_none() => existing.id,
-        stalled => {
-            // It may be pinned to an earlier file or directory of this name.
-            if let Some(stalled) = stalled {
-                stop(context, &stalled.id).await?;
-            }
-            let id = FileId(rhizome_home::clock::random()).to_string();
-            let fields = json!({"v": 1, "title": title, "space": space.id, "source": source});
-            let set = json!({"app": APP, "path": format!("shares/{id}"), "fields": fields});
-            client.call::<api::DataSet>(&request(set)).await?;
-            id
-        }
-    };
-    let text = format!("The pod now copies {title} to {}/{}.", space.name, target.name);
-    let data = json!({"id": id, "space": space.id, "source": source});
-    let notes = if folder.notes && !is_file { format!("{NOTES}.\n") } else { String::new() };
-    context.show_local("space.share", &data, &[], &format!("{}\n{notes}", clean_line(&text)));
+    let OutgoingRequest { source, include } = preview;
+    // A list that nobody has reviewed may change meanwhile, as it may afterwards.
+    let digest = (context.may_ask() && !context.yes).then(|| list.digest.clone());
+    let request = ShareCreateRequest { space: space.id.clone(), source, include, digest };
+    let created = client.call::<api::ShareCreate>(&request).await?.0;
+    let text = format!("The pod now copies {} to {}/{}.", list.title, space.name, created.name);
+    let source =
+        json!({"kind": "files", "folder": folder.id, "path": path, "target": created.target});
+    let paths = list.files.iter().filter(|it| it.version.is_some()).map(|it| &it.path);
+    let data = json!({
+        "id": created.id, "space": space.id, "source": source, "name": created.name,
+        "paths": Vec::from_iter(paths), "withheld": withheld(&list),
+    });
+    context.show_local("space.share", &data, &[], &format!("{}\n", clean_line(&text)));
     context.next_steps(&[("rhizome space shares", "see whether it is up to date")]);
     Ok(())
 }
 
-async fn unshare(context: &Context, prefix: &str) -> Result<(), ApiError> {
-    let mut shares = all(context).await?;
-    shares.retain(|it| !prefix.is_empty() && !it.stopped && it.id.starts_with(prefix));
-    let [Share { id, title, .. }] = &shares[..] else {
-        let message = format!("`{prefix}` is not the start of exactly one running share's id");
-        return Err(ApiError::new(Problem::UNKNOWN_NAME, message).hint("rhizome space shares"));
-    };
-    stop(context, id).await?;
-    let text = format!("Stopped updating {}. The members keep their copy.\n", clean_line(title));
-    context.show_local("space.unshare", &json!({"id": id}), &[], &text);
-    Ok(())
+/// The files that stay behind. A share copies no notes.
+fn withheld(list: &OutgoingAnswer) -> Vec<WithheldFile> {
+    let notes = list.files.iter().filter(|file| file.version.is_none()).map(|note| WithheldFile {
+        path: note.path.clone(),
+        reason: NOTES.to_owned(),
+        include: None,
+    });
+    list.withheld.iter().cloned().chain(notes).collect()
 }
 
-async fn stop(context: &Context, id: &str) -> Result<(), ApiError> {
-    let stop = json!({"app": APP, "path": format!("shares/{id}"), "fields": {"stopped": true}});
-    context.client().await?.call::<api::DataUpdate>(&request(stop)).await.map(drop)
+fn describe(list: &OutgoingAnswer) -> String {
+    let copied = list.files.iter().filter(|file| file.version.is_some());
+    let copied = Vec::from_iter(copied.map(|file| file.path.clone()));
+    let notes = (list.files.len() - copied.len()) as u64;
+    let withheld = Vec::from_iter(withheld(list).iter().map(with_reason));
+    let mut text = section("To share", list.count - notes, &copied);
+    if !withheld.is_empty() {
+        text += &section("Not shared", list.withheld_count + notes, &withheld);
+    }
+    for (kind, removed, kept) in [
+        (Include::Locations, "Photos and videos lose", "Photos and videos KEEP"),
+        (Include::Comments, "Markdown files lose", "Markdown files KEEP"),
+        (Include::Properties, "Markdown files lose", "Markdown files KEEP"),
+    ] {
+        let what = if kind == Include::Properties { "front matter".to_owned() } else { name(kind) };
+        text += &match list.include.contains(&kind) {
+            true => format!("{kept} their {what}.\n"),
+            false => format!("{removed} their {what}.\n"),
+        };
+    }
+    text
+}
+
+fn section(title: &str, count: u64, lines: &[String]) -> String {
+    let shown = &lines[..lines.len().min(SHOWN_MAX)];
+    let rest = count.checked_sub(shown.len() as u64).filter(|rest| *rest > 0);
+    let lines = shown.iter().cloned().chain(rest.map(|rest| format!("and {rest} more")));
+    let lines = lines.map(|line| format!("  {}\n", clean_line(&line))).collect::<String>();
+    format!("{title}: {}\n{lines}", counted(count, "file", "files"))
+}
+
+fn with_reason(WithheldFile { path, reason, include }: &WithheldFile) -> String {
+    let flag = include.map(|kind| format!("; see --include {}", name(kind))).unwrap_or_default();
+    format!("{path} ({reason}{flag})")
+}
+
+fn name(word: impl serde::Serialize) -> String {
+    json!(word).as_str().unwrap_or_default().to_owned()
+}
+
+async fn unshare(context: &Context, request: ShareStopRequest) -> Result<Exit, ApiError> {
+    let share = context.client().await?.call::<api::ShareStop>(&request).await?.0;
+    let failure = share.reason.as_ref().filter(|_| request.withdraw);
+    let (title, remains) = (&share.title, share.remains.as_deref().unwrap_or_default());
+    let (done, exit) = match (failure, share.state) {
+        (Some(why), _) => (format!("Cannot withdraw {title}: {why}"), Exit::Partial),
+        (_, ShareState::Withdrawing) => {
+            let text = "the space has not confirmed the withdrawal; the pod keeps trying";
+            (format!("Stopped updating {title}, but {text}"), Exit::Unconfirmed)
+        }
+        _ if request.withdraw => (format!("Withdrew {title}"), Exit::Ok),
+        _ => (format!("Stopped updating {title}"), Exit::Ok),
+    };
+    let text = format!("{}\n", clean_line(&format!("{done}. {remains}")));
+    context.show_local("space.unshare", &share, &[], &text);
+    if !request.withdraw && share.copies > Some(0) {
+        let command = format!("rhizome space unshare {} --withdraw", short(&share));
+        context.next_steps(&[(&command, "delete the copies too")]);
+    }
+    Ok(exit)
 }
 
 /// Also lists the shares that a pod has ended, with the reason.
-async fn list(context: &Context) -> Result<Exit, ApiError> {
-    let spaces = context.client().await?.call::<api::SpaceList>(&Empty {}).await?.0.spaces;
-    let mut shares = all(context).await?;
-    shares.retain(|it| !it.stopped || it.reason.is_some());
+async fn list(context: &Context, all: bool) -> Result<Exit, ApiError> {
+    let client = context.client().await?;
+    let spaces = client.call::<api::SpaceList>(&Empty {}).await?.0.spaces;
+    let mut shares = client.call::<api::ShareList>(&Empty {}).await?.0.shares;
+    shares.retain(|it| all || it.state != ShareState::Ended || it.reason.is_some());
     let mut table = Table::new(&["id", "item", "space", "state", "detail"]);
-    for share in &mut shares {
-        if share.stopped {
-            (share.state, share.problem) = (Some("ended".to_owned()), share.reason.clone());
-        }
-        let state = share.state.get_or_insert_with(|| "waiting".to_owned());
+    for share in &shares {
         let space = spaces.iter().find(|it| it.id == share.space).map_or("", |it| &it.name);
-        let id = share.id.get(..8).unwrap_or(&share.id);
-        table.row(&[id, &share.title, space, state, share.problem.as_deref().unwrap_or("")]);
+        let is_empty = share.state == ShareState::Active && share.copies == Some(0);
+        let empty = is_empty.then_some("no files");
+        let parts = [share.problem.as_deref(), share.remains.as_deref(), empty];
+        let detail = Vec::from_iter(parts.into_iter().flatten()).join(". ");
+        table.row(&[short(share), &share.title, space, &name(share.state), &detail]);
     }
-    context.show_local("space.shares", &json!({"shares": shares}), &[], &table.text(&context.data));
-    let is_stalled = shares.iter().any(|it| !it.stopped && it.problem.is_some());
-    Ok(if is_stalled { Exit::Partial } else { Exit::Ok })
+    let answer = SharesAnswer { shares };
+    context.show_local("space.shares", &answer, &[], &table.text(&context.data));
+    for share in answer.shares.iter().filter(|it| !it.left_out.is_empty()) {
+        let lines = Vec::from_iter(share.left_out.iter().map(with_reason));
+        let title = format!("Left out of {}", clean_line(&share.title));
+        context.say(section(&title, lines.len() as u64, &lines).trim_end());
+    }
+    let is_behind = |it: &Share| matches!(it.state, ShareState::Stalled | ShareState::Withdrawing);
+    Ok(if answer.shares.iter().any(is_behind) { Exit::Partial } else { Exit::Ok })
 }
 
-async fn all(context: &Context) -> Result<Vec<Share>, ApiError> {
-    let (client, mut shares, mut after) = (context.client().await?, Vec::new(), None::<String>);
-    loop {
-        let ls = json!({"app": APP, "collection": "shares", "after": after});
-        let page = client.call::<api::DataLs>(&request(ls)).await?.0;
-        for document in page.documents {
-            let id = document.path.trim_start_matches("shares/").to_owned();
-            shares.extend(serde_json::from_value(document.fields).map(|it| Share { id, ..it }));
-        }
-        after = page.next;
-        if after.is_none() {
-            return Ok(shares);
-        }
-    }
-}
-
-fn request<T: DeserializeOwned>(json: Value) -> T {
-    serde_json::from_value(json).expect("this module's requests are valid")
+fn short(share: &Share) -> &str {
+    share.id.get(..8).unwrap_or(&share.id)
 }

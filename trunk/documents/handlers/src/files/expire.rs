@@ -92,6 +92,17 @@ impl Expiry {
 }
 
 impl Expired {
+    /// These versions, current or ended. The ids in `unused` first get a tombstone, although they
+    /// never had a document.
+    #[must_use]
+    pub fn of(unused: &[VersionId], versions: &[Version]) -> Self {
+        Self {
+            documents: unused.iter().copied().chain(versions.iter().map(|it| it.id)).collect(),
+            versions: versions.iter().map(ExpiredVersion::of).collect(),
+            ..Self::default()
+        }
+    }
+
     /// The number of versions.
     #[must_use]
     pub const fn versions(&self) -> u64 {

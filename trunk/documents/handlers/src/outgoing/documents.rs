@@ -7,7 +7,8 @@ use rhizome_request::{DEFAULT_APP, api_error};
 use rhizome_schema::{DocPath, Fields, Value};
 
 pub(super) const ALBUMS: &str = "photo-albums";
-pub(super) const DETAILS: &str = "photo-details";
+/// The collection whose documents mark photos as archived.
+pub const DETAILS: &str = "photo-details";
 
 pub(super) fn text<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
     let Value::Text(text) = fields.get(name)? else { return None };

@@ -1,6 +1,6 @@
 //! Merges the text of a private note with that of its copy in a space.
 //!
-//! No other field moves. In particular, a member who links to a private file gets no attachment,
+//! No other field is merged. In particular, a member who links to a private file gets no attachment,
 //! and the private note records the target, so that public links leave that file out.
 //! The two edits are recorded before they are written, and repeating one changes nothing, so a
 //! crash between them neither loses nor repeats text.
@@ -14,6 +14,7 @@ use rhizome_doc::{
     Text, splices,
 };
 use rhizome_files::{APP, Digest, RECEIVED_TARGETS, derive_id};
+use rhizome_handlers::outgoing::{Include, hidden};
 use rhizome_home::blocking::block_in_place;
 use rhizome_import::Embeds;
 use rhizome_node::Identity;
@@ -22,6 +23,7 @@ use rhizome_request::{DEFAULT_APP, api_error, document, field, fields_json};
 use rhizome_schema::Value;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 const BODY: &str = "body";
@@ -33,7 +35,7 @@ const TEXTS: [&str; 2] = ["frontMatter", BODY];
 const TEXT_BYTES_MAX: usize = 512 << 10;
 
 /// The replica and document path of the private note, and of the shared one.
-type Sides<'a> = [(&'a Arc<Identity>, &'a String); 2];
+pub(super) type Sides<'a> = [(&'a Arc<Identity>, &'a String); 2];
 
 /// The document `shares/ID/texts/FIELD`.
 #[derive(Deserialize)]
@@ -76,8 +78,14 @@ pub(super) async fn turn(
     sides: Sides<'_>,
     is_in_charge: bool,
 ) -> Result<Progress, ApiError> {
-    let fields =
-        TEXTS.map(|name| Merging { sides, name, path: format!("{}/texts/{name}", share.path()) });
+    let mut fields = Vec::new();
+    for name in TEXTS {
+        let path = format!("{}/texts/{name}", share.path());
+        // Front matter without a record was not shared, so it moves in neither direction.
+        if name == BODY || read(sides[0].0, APP, &path)?.is_some() {
+            fields.push(Merging { sides, name, path });
+        }
+    }
     // Otherwise a member who restores the note would get what was written in private since.
     if is_deleted(sides[1].0, sides[1].1)? {
         for merging in &fields {
@@ -93,6 +101,9 @@ pub(super) async fn turn(
         if agreed.pending.is_none() && texts == [agreed.base.as_str(); 2] {
             continue;
         }
+        if merging.name == BODY && agreed.pending.is_none() {
+            check_hidden_text(&share.include, texts[0], [&agreed.base, texts[1]])?;
+        }
         if !is_in_charge {
             return Ok(Progress::Awaited(Digest::of(agreed.base.as_bytes()).to_string()));
         }
@@ -106,7 +117,21 @@ pub(super) async fn turn(
         };
         merging.finish(agreed.base, pending).await?;
     }
-    Ok(Progress::Done)
+    super::name::turn(share, sides, is_in_charge).await
+}
+
+/// Stalls the share if the private text hides something that the members do not have yet, and that
+/// the owner has not included. A merge cannot leave a part of a text out.
+fn check_hidden_text(include: &[Include], private: &str, known: [&str; 2]) -> Result<(), ApiError> {
+    let known = BTreeSet::from_iter(known.into_iter().flat_map(|text| hidden(text.as_bytes())));
+    let is_new = |part: &(Include, &[u8])| !include.contains(&part.0) && !known.contains(part);
+    let Some((kind, _)) = hidden(private.as_bytes()).into_iter().find(is_new) else {
+        return Ok(());
+    };
+    let kind = if kind == Include::Comments { "comments" } else { "properties" };
+    Err(stall(format!(
+        "your note has new {kind}; remove them, or include them under Share in Notes"
+    )))
 }
 
 /// One text field of a shared note.
@@ -246,7 +271,7 @@ fn parts(old: &str, new: &str) -> Vec<Part> {
 }
 
 /// The record of a document that exists.
-fn read(replica: &Identity, app: &str, path: &str) -> Result<Option<Record>, ApiError> {
+pub(super) fn read(replica: &Identity, app: &str, path: &str) -> Result<Option<Record>, ApiError> {
     let record = Documents::new(app).record(replica.handle.index(), &document(path)?);
     Ok(record.map_err(|error| api_error::documents(&error))?.filter(|it| it.value.is_some()))
 }

@@ -1,212 +1,268 @@
-//! Decides which files to copy into a space, and which copies to end. No IO.
-//!
-//! A copy's version id is its original's, masked with the share's id. So the versions themselves
-//! record what was delivered, and a version that a member wrote never counts as a copy.
+//! Decides which files to copy into a space, and which copies to delete. No IO.
 
-use rhizome_files::{FileId, Kind, RelPath, Version, VersionId, conflict_path};
+use super::ids::{Label, Mark, Sources, Terms, mask};
+use super::taken::Taken;
+use super::traces::{Fate, Stored, Trace, Traces};
+use rhizome_files::{Digest, FileId, Kind, RelPath, Version, VersionId};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The device part of the conflict name that a copy gets if a member's file has its path.
-const BESIDE: &str = "original";
+#[cfg(test)]
+mod tests;
 
-/// A current file of the selection.
-pub(super) struct Original {
-    pub version: Version,
-    /// Its path in the space's folder.
-    pub path: RelPath,
-    /// Whether the space has, or ever had, its copy.
-    pub is_delivered: bool,
+/// Both folders at one moment.
+pub(super) struct Facts<'a> {
+    /// The share's id, and then those of the stopped shares whose copies it takes over.
+    pub shares: &'a [FileId],
+    pub terms: Terms,
+    /// Whether the source is one file.
+    pub is_single: bool,
+    /// Whether a question is open. Then only what has left already may stay.
+    pub is_frozen: bool,
+    /// The files that may leave, with their paths in the space.
+    pub listed: &'a [(RelPath, Version)],
+    /// The paths that a vault's notes would have.
+    pub notes: &'a BTreeSet<RelPath>,
+    pub sources: &'a Sources,
+    pub stored: &'a [Stored],
 }
 
-/// A current version in the space's folder.
-pub(super) struct Present {
-    pub version: Version,
-    /// Whether it is a copy whose original is known to have ended, or one that this share takes
-    /// over from a stopped share.
-    pub is_outdated: bool,
-    /// The `file` of that original, unless it has expired.
-    pub original_file: Option<FileId>,
+#[derive(Debug, Default)]
+pub(super) struct Plan {
+    /// Marks come before the deletions that they explain, and deletions free paths for copies.
+    pub steps: Vec<Step>,
+    pub left_out: Vec<(RelPath, LeftOut)>,
+    /// The current copies, before the steps.
+    pub copies: u64,
+    /// The members' files that descend from a copy.
+    pub adopted: u64,
+    /// All current files of the members.
+    pub others: u64,
 }
 
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub(super) enum Step {
-    Copy { original: Box<Version>, path: RelPath, replaces: Option<Box<Version>> },
-    End(VersionId),
+    /// Writes a tombstone.
+    Mark(VersionId),
+    /// Deletes a copy's document, so that no trash has it.
+    Delete(Box<Version>),
+    Copy(Box<Delivery>),
 }
 
-/// Maps the id of an original to that of its copy, and back.
-pub(super) fn mask(share: FileId, id: VersionId) -> VersionId {
-    VersionId(std::array::from_fn(|at| share.0[at] ^ id.0[at]))
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub(super) struct Delivery {
+    pub original: VersionId,
+    pub bytes: u64,
+    pub id: VersionId,
+    /// The mark to write instead if the file cannot be cleaned.
+    pub refusal: VersionId,
+    pub path: RelPath,
+    /// The copy to delete in either case.
+    pub replaces: Option<Version>,
+    /// Whether that has the right bytes already.
+    pub is_reusable: bool,
+    /// Whether that is a copy of the same version, which is only cleaned again.
+    pub is_renewal: bool,
 }
 
-/// The files at or below `root`, with their paths in the space. Hidden files and symbolic links
-/// are left out. `None` is the whole folder.
-pub(super) fn select(current: Vec<Version>, root: Option<&RelPath>) -> Vec<(RelPath, Version)> {
-    let place = |version: Version| {
-        let path = match root {
-            Some(root) if version.path == *root => root.name(),
-            Some(root) => version.path.below(root)?,
-            None => version.path.as_str(),
+/// Why a listed file has no up-to-date copy.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub(super) enum LeftOut {
+    Refused,
+    Declined,
+    /// It was copied before it became a vault's note.
+    Note,
+}
+
+impl Facts<'_> {
+    pub fn plan(&self) -> Plan {
+        let traces = Traces::new(self.shares, self.is_single, self.sources, self.stored);
+        let plan = Plan {
+            copies: traces.all().filter_map(Trace::current).count() as u64,
+            adopted: traces.adopted,
+            others: traces.others.iter().filter(|it| it.kind != Kind::Directory).count() as u64,
+            ..Plan::default()
         };
-        let path = RelPath::parse(path).ok().filter(|path| !path.is_hidden())?;
-        (version.kind == Kind::File).then_some((path, version))
-    };
-    current.into_iter().filter_map(place).collect()
-}
-
-/// Whether another directory has taken the name of the shared one: some of the `copied` files are
-/// now elsewhere in the folder, and none is still selected.
-pub(super) fn is_replaced(
-    copied: &[FileId],
-    selected: &BTreeSet<FileId>,
-    current: &BTreeSet<FileId>,
-) -> bool {
-    !copied.iter().any(|it| selected.contains(it)) && copied.iter().any(|it| current.contains(it))
-}
-
-/// The deletions come first, because they free paths.
-pub(super) fn plan(share: FileId, originals: Vec<Original>, present: &[Present]) -> Vec<Step> {
-    let (outdated, kept): (Vec<_>, Vec<_>) = present.iter().partition(|it| it.is_outdated);
-    let by_file: BTreeMap<_, _> =
-        outdated.iter().filter_map(|it| Some((it.original_file?, &it.version))).collect();
-    let by_path: BTreeMap<_, _> =
-        outdated.iter().map(|it| (&it.version.path, &it.version)).collect();
-    let mut unused: BTreeSet<_> = outdated.iter().map(|it| it.version.id).collect();
-    let same: BTreeSet<_> = kept.iter().map(|it| (&it.version.path, it.version.sha256)).collect();
-    let mut taken = Taken::default();
-    kept.iter().for_each(|it| taken.add(&it.version.path, it.version.kind));
-
-    let is_due = |it: &Original| !it.is_delivered && !same.contains(&(&it.path, it.version.sha256));
-    let mut due = Vec::from_iter(originals.into_iter().filter(is_due).map(|it| (it, None)));
-    let mut take = |old: Option<&&Version>| {
-        old.filter(|old| unused.remove(&old.id)).map(|old| Box::new(Version::clone(old)))
-    };
-    for (original, replaces) in &mut due {
-        *replaces = take(by_file.get(&original.version.file));
-    }
-    for (original, replaces) in due.iter_mut().filter(|it| it.1.is_none()) {
-        *replaces = take(by_path.get(&original.path));
-    }
-    let mut steps = Vec::from_iter(unused.into_iter().map(Step::End));
-    for (Original { version, path, .. }, replaces) in due {
-        let path = taken.free(&path, mask(share, VersionId(version.file.0)));
-        taken.add(&path, Kind::File);
-        steps.push(Step::Copy { original: Box::new(version), path, replaces });
-    }
-    steps
-}
-
-/// The paths that a new file cannot have.
-#[derive(Default)]
-struct Taken {
-    files: BTreeSet<RelPath>,
-    directories: BTreeSet<RelPath>,
-}
-
-impl Taken {
-    fn add(&mut self, path: &RelPath, kind: Kind) {
-        self.directories.extend(path.ancestors());
-        let set = if kind == Kind::Directory { &mut self.directories } else { &mut self.files };
-        set.insert(path.clone());
-    }
-
-    /// `wanted`, or a conflict name that stays the same for one `tag`.
-    fn free(&self, wanted: &RelPath, tag: VersionId) -> RelPath {
-        let is_blocked = wanted.ancestors().any(|above| self.files.contains(&above));
-        let top = RelPath::parse(wanted.name()).ok().filter(|_| is_blocked);
-        let wanted = top.as_ref().unwrap_or(wanted);
-        let (mut path, mut tag) = (wanted.clone(), u128::from_be_bytes(tag.0));
-        while self.files.contains(&path) || self.directories.contains(&path) {
-            path = conflict_path(wanted, BESIDE, VersionId(tag.to_be_bytes()));
-            tag = tag.wrapping_add(1 << 96);
+        let (kept, listed, due) = Default::default();
+        let mut planner = Planner { facts: self, traces: &traces, plan, kept, listed, due };
+        for (path, original) in self.listed {
+            match self.is_frozen {
+                true => planner.freeze(path, original),
+                false => planner.follow(path, original),
+            }
         }
-        path
+        planner.withdraw_unlisted();
+        planner.finish()
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use rhizome_files::{Digest, UNTIL_MAX};
+impl Step {
+    /// Whether members lose a file that they have now.
+    pub fn is_withdrawal(&self) -> bool {
+        matches!(self, Self::Delete(copy) if copy.is_current())
+    }
 
-    fn version(id: u8, file: u8, path: &str) -> Version {
-        Version {
-            id: VersionId([id; 16]),
-            file: FileId([file; 16]),
-            parents: Vec::new(),
-            path: RelPath::parse(path).unwrap(),
-            kind: Kind::File,
-            content: None,
-            size: 0,
-            sha256: Digest([id; 32]),
-            mtime_ms: 0,
-            executable: false,
-            private: false,
-            device: String::new(),
-            from_ms: 0,
-            until_ms: UNTIL_MAX,
+    /// Whether the space lacks a change of the original.
+    pub fn is_news(&self) -> bool {
+        self.is_withdrawal() || matches!(self, Self::Copy(delivery) if !delivery.is_renewal)
+    }
+}
+
+struct Planner<'a> {
+    facts: &'a Facts<'a>,
+    traces: &'a Traces<'a>,
+    plan: Plan,
+    /// The copies whose documents stay.
+    kept: BTreeSet<VersionId>,
+    /// The private files that are not withdrawn.
+    listed: BTreeSet<Option<FileId>>,
+    due: Vec<(&'a RelPath, &'a Version)>,
+}
+
+impl<'a> Planner<'a> {
+    fn follow(&mut self, path: &'a RelPath, original: &'a Version) {
+        let traces = self.traces;
+        self.listed.insert(traces.file_of(Some(original)));
+        let own = traces.of(original).iter().filter(|it| it.is_own);
+        let Some(latest) = own.max_by_key(|it| (it.original_id == original.id, it.age())) else {
+            return self.due.push((path, original));
+        };
+        let (is_same, has_terms) =
+            (latest.original_id == original.id, latest.label.terms == self.facts.terms);
+        let mark = match traces.fate(latest, Some(path)) {
+            Fate::Current if is_same && has_terms => Mark::Copy,
+            Fate::Refused if is_same && has_terms => Mark::Refused,
+            Fate::Declined => Mark::Declined,
+            Fate::Adopted if latest.original.is_some_and(|it| it.has_same_contents(original)) => {
+                Mark::Copy
+            }
+            _ => return self.due.push((path, original)),
+        };
+        match mark {
+            Mark::Refused => self.plan.left_out.push((path.clone(), LeftOut::Refused)),
+            Mark::Declined => self.plan.left_out.push((path.clone(), LeftOut::Declined)),
+            Mark::Copy | Mark::Withdrawn => {}
+        }
+        // A member can undo a deletion while the original is unchanged.
+        if is_same && (has_terms || latest.copy.is_none()) {
+            self.kept.insert(latest.id);
+        } else {
+            let id = self.next(traces.of(original), mark, original.id);
+            self.plan.steps.push(Step::Mark(id));
         }
     }
 
-    fn original(id: u8, file: u8, path: &str) -> Original {
-        let version = version(id, file, path);
-        Original { path: version.path.clone(), version, is_delivered: false }
-    }
-
-    fn outdated(id: u8, file: Option<u8>, path: &str) -> Present {
-        let original_file = file.map(|file| FileId([file; 16]));
-        Present { version: version(id, id, path), is_outdated: true, original_file }
-    }
-
-    fn members(id: u8, path: &str) -> Present {
-        Present { is_outdated: false, ..outdated(id, None, path) }
-    }
-
-    fn steps(originals: Vec<Original>, present: &[Present]) -> Vec<String> {
-        let describe = |step| match step {
-            Step::End(id) => format!("end {}", id.0[0]),
-            Step::Copy { path, replaces: None, .. } => format!("add {path}"),
-            Step::Copy { path, replaces: Some(old), .. } => format!("{} to {path}", old.id.0[0]),
+    fn freeze(&mut self, path: &'a RelPath, original: &'a Version) {
+        let current = self.traces.of(original).iter().filter(|it| it.current().is_some());
+        let Some(trace) = current.max_by_key(|it| it.age()) else { return };
+        // The approved contents of a single file may have moved to another one.
+        let is_held = |copied: &Version| {
+            let mut current = self.facts.sources.versions().filter(|it| it.is_current());
+            current.any(|it| it.has_same_contents(copied) && !it.private && !it.path.is_hidden())
         };
-        plan(FileId([0; 16]), originals, present).into_iter().map(describe).collect()
+        let is_same = trace.original_id == original.id;
+        if !is_same && self.facts.is_single && !trace.original.is_some_and(is_held) {
+            return;
+        }
+        if trace.label.terms == self.facts.terms {
+            self.kept.insert(trace.id);
+        } else if is_same {
+            self.due.push((path, original));
+        } else {
+            return;
+        }
+        self.listed.insert(self.traces.file_of(Some(original)));
     }
 
-    #[test]
-    fn edits_renames_and_deletions_follow() {
-        let originals = vec![original(1, 1, "a"), original(2, 2, "b"), original(3, 3, "c")];
-        let present =
-            [outdated(7, Some(2), "a"), outdated(8, None, "c"), outdated(9, Some(4), "d")];
-        assert_eq!(steps(originals, &present), ["end 9", "add a", "7 to b", "8 to c"]);
+    /// Records the fate of each file that is not listed, unless its tombstone tells it.
+    fn withdraw_unlisted(&mut self) {
+        let traces = self.traces;
+        for (file, of_file) in &traces.by_file {
+            if self.listed.contains(file) {
+                continue;
+            }
+            for trace in of_file.iter().filter(|it| it.label.terms == self.facts.terms) {
+                if let Some(copy) = trace.current().filter(|it| self.facts.notes.contains(&it.path))
+                {
+                    self.kept.insert(trace.id);
+                    self.plan.left_out.push((copy.path.clone(), LeftOut::Note));
+                }
+            }
+            let latest = of_file.iter().filter(|it| it.is_own).max_by_key(|it| it.age());
+            let is_deleted = |it: &&Trace<'_>| it.copy.is_some() && !self.kept.contains(&it.id);
+            let Some(latest) = latest.filter(|_| file.is_some()).filter(is_deleted) else {
+                continue;
+            };
+            let mark = match traces.fate(latest, None) {
+                Fate::Declined => Mark::Declined,
+                Fate::Adopted => Mark::Copy,
+                Fate::Current | Fate::Refused | Fate::Withdrawn => Mark::Withdrawn,
+            };
+            let id = self.next(of_file, mark, latest.original_id);
+            self.plan.steps.push(Step::Mark(id));
+        }
     }
 
-    #[test]
-    fn the_files_of_members_stay() {
-        let originals = vec![original(1, 1, "a.txt"), original(2, 2, "b/c"), original(3, 3, "d")];
-        let present = [members(7, "a.txt"), members(8, "b"), members(9, "d/e")];
-        let expected = [
-            "add a (conflict original 01010101).txt",
-            "add c",
-            "add d (conflict original 03030303)",
-        ];
-        assert_eq!(steps(originals, &present), expected);
+    fn finish(mut self) -> Plan {
+        let traces = self.traces;
+        let (kept, outdated): (Vec<&Trace<'_>>, Vec<_>) =
+            traces.all().filter(|it| it.copy.is_some()).partition(|it| self.kept.contains(&it.id));
+        let mut taken = Taken::default();
+        let staying =
+            kept.iter().filter_map(|it| it.current()).chain(traces.others.iter().copied());
+        staying.for_each(|it| taken.add(&it.path, it.kind));
+        let same: BTreeSet<(&RelPath, Digest)> =
+            traces.others.iter().map(|it| (&it.path, it.sha256)).collect();
+        let due = std::mem::take(&mut self.due).into_iter();
+        let due = due.filter(|(path, original)| !same.contains(&(*path, original.sha256)));
+
+        let mut unused = BTreeMap::from_iter(outdated.iter().map(|it| (it.id, *it)));
+        let mut due = Vec::from_iter(due.map(|(path, original)| {
+            let current = traces.of(original).iter().filter(|it| it.current().is_some());
+            let latest = current.filter(|it| unused.contains_key(&it.id)).max_by_key(|it| it.age());
+            (path, original, latest.and_then(|it| unused.remove(&it.id)))
+        }));
+        let by_path = BTreeMap::from_iter(
+            unused.values().filter_map(|it| Some((&it.current()?.path, it.id))),
+        );
+        for (path, _, replaces) in due.iter_mut().filter(|it| it.2.is_none()) {
+            *replaces = by_path.get(*path).and_then(|id| unused.remove(id));
+        }
+        let deleted = unused.into_values().filter_map(|it| it.copy.cloned());
+        self.plan.steps.extend(deleted.map(|copy| Step::Delete(Box::new(copy))));
+        for (path, original, replaces) in due {
+            let path = taken.free(path, mask(self.facts.shares[0], VersionId(original.file.0)));
+            taken.add(&path, Kind::File);
+            let delivery = self.delivery(original, path, replaces);
+            self.plan.steps.push(Step::Copy(Box::new(delivery)));
+        }
+        self.plan
     }
 
-    #[test]
-    fn a_deleted_copy_does_not_return_and_an_equal_file_is_not_doubled() {
-        let deleted = Original { is_delivered: true, ..original(1, 1, "a") };
-        assert!(steps(vec![deleted, original(2, 2, "b")], &[members(2, "b")]).is_empty());
-    }
-
-    #[test]
-    fn the_selection_has_no_neighbours_hidden_files_or_links() {
-        let mut all =
-            ["t/a", "t/s/b", "t/.env", "t/.git/c", "t2/d", "t/link"].map(|it| version(1, 1, it));
-        all[5].kind = Kind::Symlink;
-        let paths = |root| {
-            let selected = select(all.to_vec(), RelPath::parse(root).ok().as_ref());
-            Vec::from_iter(selected.into_iter().map(|it| it.0.to_string()))
+    fn delivery(&self, original: &Version, path: RelPath, old: Option<&Trace<'_>>) -> Delivery {
+        // The cleaning depends on the name's extension.
+        let is_alike = |other: &Version| {
+            let [a, b] = [other, original].map(|it| it.path.name().rsplit_once('.').map(|it| it.1));
+            other.has_same_contents(original) && a == b
         };
-        assert_eq!(paths("t"), ["a", "s/b"]);
-        assert_eq!(paths("t/s/b"), ["b"]);
+        let is_reusable = old.is_some_and(|it| {
+            it.label.terms == self.facts.terms && it.original.is_some_and(is_alike)
+        });
+        Delivery {
+            original: original.id,
+            bytes: original.size,
+            id: self.next(self.traces.of(original), Mark::Copy, original.id),
+            refusal: self.next(self.traces.of(original), Mark::Refused, original.id),
+            path,
+            replaces: old.and_then(|it| it.copy.cloned()),
+            is_reusable,
+            is_renewal: old.is_some_and(|it| it.original_id == original.id),
+        }
+    }
+
+    /// The id that follows the traces of one file.
+    fn next(&self, of_file: &[Trace<'_>], mark: Mark, original: VersionId) -> VersionId {
+        let generations = of_file.iter().filter(|it| it.is_own).map(|it| it.label.generation + 1);
+        let generation = generations.max().unwrap_or(0);
+        Label { mark, terms: self.facts.terms, generation }.id(self.facts.shares[0], original)
     }
 }

@@ -1,9 +1,9 @@
 //! The task that tends the shares of one identity. One pod is in charge of each share, and the
 //! others only watch for work that it leaves undone.
 
-use super::files::Copier;
-use super::record::{COLLECTION, Share, Source, State};
-use super::{Progress, note, stall};
+use super::files::{Copier, Turn};
+use super::record::{COLLECTION, Share, Source, State, device};
+use super::{Progress, note, stall, unanswered};
 use crate::store::Condition;
 use futures_util::future::select_all;
 use rhizome_api::{ApiError, Problem};
@@ -39,7 +39,7 @@ pub(super) async fn run(node: Node, identity: Arc<Identity>) {
         let _records = Changes::open(&identity, APP, collection, Arc::clone(&wake));
         loop {
             let mut pass = Pass::new(&node, &identity);
-            let shares = Share::live(&identity);
+            let shares = Share::tended(&identity);
             let shares = shares.inspect_err(|error| tracing::warn!(%error, "cannot read shares"));
             if shares.as_ref().is_ok_and(Vec::is_empty) {
                 tended.clear();
@@ -116,7 +116,10 @@ impl<'a> Pass<'a> {
         if !is_current(identity).await || Condition::of(identity).await?.pause.is_some() {
             return Ok(());
         }
-        let device = identity.handle.look(|replica, _| replica.device()).await?.0;
+        if share.stopped {
+            return self.withdraw(share, tended).await;
+        }
+        let device = device(identity).await?;
         if !share.is_claimed() {
             return share.claim(identity, &device).await;
         }
@@ -129,7 +132,7 @@ impl<'a> Pass<'a> {
         };
         let earlier = tended.awaited.take();
         match progress {
-            Ok(Progress::Ended(reason)) => share.stop(identity, reason).await,
+            Ok(Progress::Ended(reason)) => share.stop(identity, Some(reason), false).await,
             Ok(Progress::Awaited(work)) => {
                 let since = earlier.filter(|it| it.0 == work).map_or_else(Instant::now, |it| it.1);
                 if since.elapsed() >= TAKEOVER_DELAY {
@@ -149,6 +152,27 @@ impl<'a> Pass<'a> {
             }
             Err(error) => share.report(identity, State::Stalled, Some(error.message)).await,
         }
+    }
+
+    /// Deletions commute, so every pod withdraws the copies that it knows.
+    async fn withdraw(&mut self, share: &Share, tended: &mut Tended) -> Result<(), ApiError> {
+        let (identity, is_open) = (self.identity, share.is_withdrawing());
+        let space = match self.access(share, tended).await? {
+            Access::Ready(space) => space,
+            Access::Ended(why) if is_open => return share.stop(identity, Some(why), false).await,
+            Access::Ended(_) | Access::Later => return Ok(()),
+        };
+        match self.turn(share, &space, tended, true).await {
+            Ok(Progress::More) => self.interval = Duration::ZERO,
+            Ok(_) if is_open && space.handle.look(|it, _| it.has_settled()).await? => {
+                share.note_withdrawn(identity).await?;
+            }
+            Err(error) if is_open => {
+                share.report(identity, State::Stalled, Some(error.message)).await?;
+            }
+            _ => {}
+        }
+        Ok(())
     }
 
     async fn access(&mut self, share: &Share, tended: &mut Tended) -> Result<Access, ApiError> {
@@ -197,10 +221,10 @@ impl<'a> Pass<'a> {
     ) -> Result<Progress, ApiError> {
         let identity = self.identity;
         let progress = match &share.source {
-            Source::Files { folder, path, target } => {
-                let new = || Copier::new(identity, *folder, *target);
-                let copier = tended.copier.get_or_insert_with(new);
-                copier.turn(share, path, [identity, space], is_in_charge).await?
+            Source::Files { folder, target, .. } => {
+                let copier = tended.copier.get_or_insert_with(|| Copier::new(identity, *folder));
+                let (node, folders) = (self.node, [*folder, *target]);
+                copier.turn(Turn { node, identity, space, share, folders, is_in_charge }).await?
             }
             Source::Note { note, copy } => {
                 note::turn(share, [(identity, note), (space, copy)], is_in_charge).await?
@@ -208,9 +232,11 @@ impl<'a> Pass<'a> {
         };
         let ready = space.connections().ready_devices();
         let is_full = space.full_hosts().iter().any(|(host, full)| *full && ready.contains(host));
-        match progress {
-            Progress::Done if is_full => Err(stall("the space's quota is used up")),
-            progress => Ok(progress),
+        match (progress, &share.question) {
+            (progress, _) if share.stopped => Ok(progress),
+            (Progress::Done, Some(question)) => Err(stall(unanswered(question))),
+            (Progress::Done, _) if is_full => Err(stall("the space's quota is used up")),
+            (progress, _) => Ok(progress),
         }
     }
 }
