@@ -2,6 +2,7 @@
 
 use crate::Secret;
 use crate::import::Item;
+use crate::outgoing::{Include, OutgoingAnswer};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -27,6 +28,13 @@ pub enum LinkSource {
         /// Its document path, such as `notes/ID`.
         note: String,
     },
+    /// Several notes with their attachments.
+    Notes {
+        /// At most 2,000.
+        notes: Vec<LinkedNote>,
+        /// What visitors see them as.
+        title: String,
+    },
     /// An album with its captions.
     Album {
         /// Its id or title.
@@ -43,6 +51,16 @@ pub struct LinkedFile {
     pub file: String,
 }
 
+/// A note of a selection.
+#[derive(Clone, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct LinkedNote {
+    /// Its document path.
+    pub note: String,
+    /// The id of its space, unless it is private.
+    #[serde(default)]
+    pub space: Option<String>,
+}
+
 /// Creates a link, or resumes an incomplete one to the same source.
 #[derive(Clone, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 pub struct LinkCreateRequest {
@@ -57,9 +75,18 @@ pub struct LinkCreateRequest {
     /// Share photos and videos unchanged, with their locations.
     #[serde(default)]
     pub originals: bool,
-    /// Keep the present contents, instead of following later changes.
+    /// Keep the present contents, even if they are deleted later.
     #[serde(default)]
     pub snapshot: bool,
+    /// Publish later edits of files and notes. Directories and albums always follow.
+    #[serde(default)]
+    pub follow: bool,
+    /// What to include that is withheld by default.
+    #[serde(default)]
+    pub include: Vec<Include>,
+    /// The digest of the list that the owner saw. Another list is refused.
+    #[serde(default)]
+    pub digest: Option<String>,
     /// The most bytes that the host serves. Default: 20 times its size, and at least 10 GiB.
     #[serde(default)]
     pub traffic_bytes_max: Option<u64>,
@@ -71,7 +98,7 @@ pub struct LinkCreateRequest {
     pub dry_run: bool,
 }
 
-/// Progress of creating a link.
+/// Progress of creating or updating a link.
 #[derive(Clone, Debug, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 #[serde(tag = "event", rename_all = "kebab-case")]
 #[schemars(rename = "LinkCreateEvent")]
@@ -103,6 +130,59 @@ pub struct LinkCreated {
     pub omitted: Vec<Item>,
     /// The number of hidden files and symbolic links, which are never shared.
     pub hidden: u64,
+    /// The approved list, with what is withheld and the digest.
+    #[serde(default)]
+    pub list: OutgoingAnswer,
+    /// Whether later changes are published without approval.
+    #[serde(default)]
+    pub follow: bool,
+}
+
+/// Approves a link's source as it is now.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct LinkUpdateRequest {
+    /// Its id, or a unique prefix.
+    pub id: String,
+    /// A new source, in the request's `space` if it names one.
+    #[serde(default)]
+    pub source: Option<LinkSource>,
+    /// What to include besides the link's earlier choices.
+    #[serde(default)]
+    pub include: Vec<Include>,
+    /// The digest from a dry run. Another list is refused.
+    #[serde(default)]
+    pub digest: Option<String>,
+    /// Required if a link with a password gets a new address, because passwords are not stored.
+    #[serde(default)]
+    pub password: Option<Secret>,
+    /// Only report the difference.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+/// The difference between what a link served and its source.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+pub struct LinkUpdated {
+    /// The link. It is unchanged in a dry run.
+    pub link: Link,
+    /// The new paths, as visitors see them.
+    pub added: Vec<String>,
+    /// The paths with other contents or captions.
+    pub changed: Vec<String>,
+    /// The paths that it no longer shows.
+    pub removed: Vec<String>,
+    /// The digest of the new list.
+    pub digest: String,
+    /// The new list, with what is withheld.
+    pub list: OutgoingAnswer,
+    /// Why the source may not be the one that was approved before.
+    #[serde(default)]
+    pub question: Option<String>,
+    /// Whether the link gets a new id and address, because a removed device knows its keys. The old
+    /// address is revoked.
+    pub new_address: bool,
+    /// Listed files that the link lacks. A dry run does not find all of them.
+    pub omitted: Vec<Item>,
 }
 
 /// Whether a link works.
@@ -123,7 +203,7 @@ pub enum LinkState {
     Revoking,
     /// The host has stopped serving it.
     Revoked,
-    /// Its host no longer has it.
+    /// Its host no longer has it. The owner's pod uploads it again.
     Lost,
     /// Its host did not respond, or was removed.
     #[default]
@@ -150,8 +230,32 @@ pub struct Link {
     pub has_password: bool,
     /// Whether photos and videos keep their locations.
     pub originals: bool,
-    /// Whether it ignores later changes.
+    /// Whether it ignores later changes, including deletions.
     pub snapshot: bool,
+    /// Whether later changes are published without approval.
+    #[serde(default)]
+    pub follow: bool,
+    /// What it shows, by ids.
+    #[serde(default)]
+    pub source: Option<LinkSource>,
+    /// The id of the space that holds the source.
+    #[serde(default)]
+    pub space: Option<String>,
+    /// What it includes that is withheld by default.
+    #[serde(default)]
+    pub include: Vec<Include>,
+    /// Whether changes of its source wait for `link.update`.
+    #[serde(default)]
+    pub has_changes: bool,
+    /// Why it has stopped following. `link.update` resumes it.
+    #[serde(default)]
+    pub question: Option<String>,
+    /// Whether a removed device knows its keys, so that `link.update` gives it a new address.
+    #[serde(default)]
+    pub needs_new_address: bool,
+    /// The number of its blocks that the host has found damaged. The owner's pod repairs them.
+    #[serde(default)]
+    pub damaged: u64,
     /// Creation time, in Unix milliseconds.
     pub created_ms: u64,
     /// Expiry time, in Unix milliseconds.

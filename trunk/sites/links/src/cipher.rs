@@ -23,7 +23,7 @@ pub(crate) const BLOCK_BYTES_MAX: usize = CHUNK_BYTES + OVERHEAD_BYTES;
 const ITERATIONS: NonZeroU32 = NonZeroU32::new(600_000).expect("it is not zero");
 
 /// A secret of 256 bits, in hexadecimal when it is serialized.
-#[derive(Clone, Copy, Deserialize, Serialize)]
+#[derive(Clone, Copy, Deserialize, Eq, PartialEq, Serialize)]
 #[serde(into = "String", try_from = "String")]
 pub(crate) struct Key(pub(crate) [u8; 32]);
 
@@ -47,6 +47,13 @@ impl Key {
             .expect("a chunk is far below the limit of AES-GCM");
         [&nonce[..], &plain].concat()
     }
+
+    fn decrypt(&self, context: &str, mut sealed: Vec<u8>) -> Option<Vec<u8>> {
+        let key = UnboundKey::new(&AES_256_GCM, &self.0).expect("the key has 256 bits");
+        let (nonce, rest) = sealed.split_first_chunk_mut::<NONCE_LEN>()?;
+        let nonce = Nonce::assume_unique_for_key(*nonce);
+        Some(LessSafeKey::new(key).open_in_place(nonce, Aad::from(context), rest).ok()?.to_vec())
+    }
 }
 
 impl From<Key> for String {
@@ -65,7 +72,7 @@ impl TryFrom<String> for Key {
 }
 
 /// An encrypted byte string. Its key gives the names of its blocks, and opens nothing else.
-#[derive(Clone, Copy, Serialize)]
+#[derive(Clone, Copy, Deserialize, Eq, PartialEq, Serialize)]
 pub(crate) struct Object {
     pub(crate) key: Key,
     pub(crate) bytes: u64,
@@ -101,6 +108,12 @@ impl Object {
         chunk.resize(chunk.len().next_multiple_of(PADDING_BYTES), 0);
         self.key.derive(&[b"cipher"]).encrypt(nonce, self.block(number).as_str(), chunk)
     }
+
+    /// The chunk without its padding, unless the block is not this one.
+    pub(crate) fn decrypt(self, number: u64, block: Vec<u8>) -> Option<Vec<u8>> {
+        let padded = self.key.derive(&[b"cipher"]).decrypt(self.block(number).as_str(), block)?;
+        Some(padded.get(..self.chunk_bytes(number))?.to_vec())
+    }
 }
 
 /// The key of a link's head, which needs the key in the address and any password.
@@ -132,5 +145,12 @@ impl HeadKey {
         let sealed = self.key.encrypt(nonce, id.as_str(), json!(listing).to_string().into_bytes());
         json!({"v": 1, "iterations": self.iterations, "listing": BASE64.encode(&sealed)})
             .to_string()
+    }
+
+    /// The listing's object, unless the head is not this link's.
+    pub(crate) fn open(self, id: &LinkId, head: &[u8]) -> Option<Object> {
+        let head: serde_json::Value = serde_json::from_slice(head).ok()?;
+        let sealed = BASE64.decode(head.get("listing")?.as_str()?.as_bytes()).ok()?;
+        serde_json::from_slice(&self.key.decrypt(id.as_str(), sealed)?).ok()
     }
 }

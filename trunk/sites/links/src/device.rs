@@ -1,14 +1,22 @@
-//! The owner's side: selecting, encrypting and uploading, and keeping links up to date.
+//! The owner's side: approving, encrypting and uploading, and keeping links up to date.
 
 pub(crate) mod activity;
 mod capacity;
 pub(crate) mod client;
-mod contents;
 pub(crate) mod create;
-mod documents;
 pub(crate) mod holdings;
+mod legacy;
+mod list;
 pub(crate) mod manage;
+mod moved;
+mod plan;
+mod proposal;
 mod publish;
+mod reconcile;
 pub(crate) mod record;
-mod select;
+mod removals;
+pub(crate) mod rows;
+mod served;
+mod source;
+pub(crate) mod update;
 pub(crate) mod upkeep;

@@ -26,6 +26,8 @@ use std::sync::Arc;
 pub fn register(features: &mut Features, options: &PodOptions, viewer: Viewer) {
     features.add_state(device::activity::Activity::default());
     features.add_state(device::client::StreamLock::default());
+    features.add_state(device::rows::Texts::default());
+    features.add_state(host::scrub::Suspects::default());
     features.add_state(host::store::Locks::default());
     features.add_state(host::traffic::Unsaved::default());
     features.add_state(viewer);
@@ -34,12 +36,13 @@ pub fn register(features: &mut Features, options: &PodOptions, viewer: Viewer) {
             Box::pin(host::responder::serve(node, stream))
         });
     }
-    features.add_holdings(rhizome_api::holding::LINK, |_, identity| {
-        Box::pin(device::holdings::list(identity))
+    features.add_holdings(rhizome_api::holding::LINK, |node, identity| {
+        Box::pin(device::holdings::list(node, identity))
     });
     features.add_hook(Hook);
     rhizome_node::add_methods! { features;
         stream LinkCreate => device::create::create;
+        stream LinkUpdate => device::update::update;
         bare LinkList => device::manage::list;
         plain LinkRevoke => device::manage::revoke;
         bare AdminLinkList => host::admin::list;
@@ -48,12 +51,13 @@ pub fn register(features: &mut Features, options: &PodOptions, viewer: Viewer) {
     }
 }
 
-/// On a host, starts to save traffic counts, and returns the routes for the public listener.
+/// On a host, starts saving traffic counts and scrubbing, and returns the public routes.
 pub fn start(node: &Node) -> Router<Node> {
     if !node.options().host {
         return Router::new();
     }
     node.tasks().spawn(host::traffic::run(node.clone()));
+    node.tasks().spawn(host::scrub::run(node.clone()));
     host::web::routes()
 }
 

@@ -1,18 +1,8 @@
 //! The listing of a link: all that its viewer learns besides the contents.
 
 use crate::cipher::Object;
-use serde::Serialize;
-
-/// How the viewer presents a link.
-#[derive(Clone, Copy, Debug, Eq, PartialEq, Serialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Layout {
-    File,
-    Folder,
-    /// The first file is the note, and the others are its attachments.
-    Note,
-    Album,
-}
+pub(crate) use rhizome_handlers::outgoing::Layout;
+use serde::{Deserialize, Serialize};
 
 #[derive(Serialize)]
 pub(crate) struct Listing<'a> {
@@ -22,9 +12,12 @@ pub(crate) struct Listing<'a> {
     pub(crate) files: &'a [Listed],
     /// The number of selected files that it lacks.
     pub(crate) omitted: usize,
+    /// Whether the owner has included comments or properties, so that the viewer shows them.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) hidden_text: bool,
 }
 
-#[derive(Clone, Serialize)]
+#[derive(Clone, Deserialize, Serialize)]
 pub(crate) struct Listed {
     pub(crate) path: String,
     #[serde(flatten)]
@@ -38,9 +31,27 @@ pub(crate) struct Listed {
     pub(crate) thumbnail: Option<Object>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) preview: Option<Object>,
+    /// Keyed hashes, by which the owner's pods recognize the file and its stored contents.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) identity: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub(crate) contents: String,
 }
 
 impl Listed {
+    pub(crate) const fn new(path: String, object: Object) -> Self {
+        Self {
+            path,
+            object,
+            caption: None,
+            target: None,
+            thumbnail: None,
+            preview: None,
+            identity: String::new(),
+            contents: String::new(),
+        }
+    }
+
     pub(crate) fn objects(&self) -> impl Iterator<Item = Object> + use<> {
         [Some(self.object), self.thumbnail, self.preview].into_iter().flatten()
     }

@@ -5,7 +5,7 @@ use crate::device::record::Record;
 use crate::host::entry::Entry;
 use crate::host::store::Usage;
 use crate::listing::{Layout, Listed, Listing};
-use crate::protocol::{BLOCKS_MAX, BlockName, LinkId, Request, from_frame, to_frame};
+use crate::protocol::{BLOCKS_MAX, BlockName, LinkId};
 use data_encoding::{BASE64, BASE64URL_NOPAD};
 use serde_json::{Value, json};
 
@@ -14,8 +14,9 @@ fn a_link_is_encrypted_as_in_version_1() {
     let (id, key, password) = (LinkId::of("tenant", Key([1; 32])), Key([2; 32]), "cafe\u{301} 1");
     let (contents, object) = (b"Hello".to_vec(), Object { key: Key([3; 32]), bytes: 5 });
     let (path, caption) = ("a/b.txt".to_owned(), Some("Tea".to_owned()));
-    let file = Listed { path, object, caption, target: None, thumbnail: None, preview: None };
-    let listed = Listing { v: 1, layout: Layout::Folder, title: "A", files: &[file], omitted: 0 };
+    let file = Listed { caption, ..Listed::new(path, object) };
+    let (layout, files) = (Layout::Folder, &[file]);
+    let listed = Listing { v: 1, layout, title: "A", files, omitted: 0, hidden_text: false };
     let listed = listed.to_bytes();
     let listing = Object { key: Key([4; 32]), bytes: listed.len() as u64 };
     let block = |object: Object, chunk| BASE64.encode(&object.encrypt(0, [5; 12], chunk));
@@ -33,19 +34,31 @@ fn a_link_is_encrypted_as_in_version_1() {
 }
 
 #[test]
-fn records_and_requests_of_version_1_are_read() {
+fn records_of_version_1_are_read() {
     let stored: Value = serde_json::from_str(include_str!("../fixtures/records-v1.json")).unwrap();
     assert_eq!(json!(Record::from_json(stored["keyring"].clone()).unwrap()), stored["keyring"]);
     let entry: Entry = serde_json::from_value(stored["entry"].clone()).unwrap();
     assert_eq!(json!(entry), stored["entry"]);
     let usage: Usage = serde_json::from_value(stored["usage"].clone()).unwrap();
     assert_eq!(json!(usage), stored["usage"]);
-    for body in stored["requests"].as_array().unwrap() {
-        let frame = to_frame(body, b"\nblocks");
-        let (request, blocks) = from_frame::<Request>(&frame).unwrap();
-        assert_eq!((&json!(request), blocks), (body, &b"\nblocks"[..]));
-    }
-    assert!(from_frame::<Request>(br#"{"v": 2, "body": "list"}"#).is_err());
+}
+
+#[test]
+fn a_record_of_version_2_is_read() {
+    let stored: Value = serde_json::from_str(Record::FIXTURE).unwrap();
+    assert_eq!(json!(Record::from_json(stored.clone()).unwrap()), stored);
+}
+
+#[test]
+fn the_owner_reads_back_only_its_own_head_and_blocks() {
+    let (id, other) = (LinkId::of("ana", Key([1; 32])), LinkId::of("ben", Key([1; 32])));
+    let (key, object) = (HeadKey::new(Key([2; 32]), None), Object { key: Key([3; 32]), bytes: 5 });
+    let head = key.head(&id, [4; 12], object).into_bytes();
+    assert!(key.open(&id, &head) == Some(object) && key.open(&other, &head).is_none());
+    let mut block = object.encrypt(0, [5; 12], b"Hello".to_vec());
+    assert_eq!(object.decrypt(0, block.clone()).unwrap(), b"Hello");
+    block[20] ^= 1;
+    assert_eq!([block, Vec::new()].map(|it| object.decrypt(0, it)), [None, None]);
 }
 
 #[test]

@@ -1,13 +1,16 @@
 // Links on a real host, created and revoked with commands.
 
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
-import { appendFileSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { randomBytes, randomUUID } from 'node:crypto';
+import { appendFileSync, chmodSync, existsSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
+import { lines } from '../../../../sdk/js/test/support/api.js';
+import { eventually } from '../../../../sdk/js/test/support/wait.js';
 import { Clock } from '../../../cli/test/clock.js';
 import { readDirectory } from '../../../cli/test/household/areas.js';
 import { attempt, run } from '../../../cli/test/household/commands.js';
+import { file, link as linkDevice, stream } from '../../../cli/test/story/commands.js';
 import { load } from '../../../console/test/load.js';
 import { Pod, ROOT, folderWith, until } from '../../../console/test/pod.js';
 import { runSteps } from '../../../console/test/steps.js';
@@ -42,15 +45,13 @@ test('links', async (t) => {
   await run(ana, 'folder wait Vault');
   const create = async (path, ...flags) => (await run(ana, 'link create', join(vault, path), ...flags)).link;
   const listed = async ({ id }) => (await run(ana, 'link list')).links.find((it) => it.id === id);
-  const blocks = ({ id }) => {
-    const data = join(host.dir, 'records/link-data');
-    return [...readDirectory(join(data, readdirSync(data)[0], id)).keys()];
-  };
+  const blocks = ({ id }) => [...readDirectory(stored(host, id)).keys()];
   const steps = [
-    aDirectoryAndNothingElse, followsItsSource, aFileIsFollowedThroughRenames, hiddenFiles,
-    aFileNamedByAMember,
+    aDirectoryAndNothingElse, followsItsSource, aFileIsFollowedThroughRenames, aReusedFileName, aSlowSave, hiddenFiles,
+    withheldFiles, hiddenText, aFileNamedByAMember, severalNotes,
     aLaterDirectoryStaysPrivate, aRenamedDirectory, policy, passwords, locations, aSpace, aFormerSpace,
-    anOutgrownLink, badInput, quota, trafficCap, operator, revoking, revokingOffline, expiry, removingTheHost,
+    anOutgrownLink, badInput, quota, trafficCap, operator, repair, revoking, revokingOffline, expiry,
+    aRemovedDevice, removingTheHost,
   ];
   await runSteps(t, steps, { t, clock, host, ana, vault, create, listed, blocks });
 });
@@ -61,6 +62,39 @@ const shows = (link, expected) =>
     const visited = await visit(link.url).catch(() => undefined);
     return String([...(visited?.files.keys() ?? ['?'])]) === String(expected) && visited;
   });
+
+/** Waits until a link serves exactly these texts by path. */
+const serves = (link, expected, password) =>
+  eventually(async () => {
+    const visited = await visit(link.url, password).catch(() => undefined);
+    return visited && Object.fromEntries([...visited.files].map(([path, bytes]) => [path, String(bytes)]));
+  }, expected);
+
+function stored(host, id) {
+  const data = join(host.dir, 'records/link-data');
+  return readdirSync(data).map((tenant) => join(data, tenant, id)).find(existsSync) ?? join(data, id);
+}
+
+/** Writes files into the vault, and waits until they are saved. */
+async function write({ ana, vault }, files) {
+  for (const [path, contents] of Object.entries(files)) {
+    mkdirSync(dirname(join(vault, path)), { recursive: true });
+    writeFileSync(join(vault, path), contents);
+  }
+  await run(ana, 'folder wait Vault');
+}
+
+/** Waits until the pod has looked at every link since this call. */
+async function nextPass(world) {
+  world.clockLink ??= await write(world, { 'Tick/tick.txt': '' }).then(() => world.create('Tick'));
+  // The second update starts after a pass that has seen the earlier changes has ended.
+  for (const text of [randomUUID(), randomUUID()]) {
+    await write(world, { 'Tick/tick.txt': text });
+    await serves(world.clockLink, { 'tick.txt': text });
+  }
+}
+
+const warnings = async (pod) => JSON.stringify((await pod.ask('status')).warnings ?? []);
 
 async function aDirectoryAndNothingElse(world) {
   const { host, create, blocks } = world;
@@ -77,36 +111,140 @@ async function aDirectoryAndNothingElse(world) {
   }
   assert.equal(await statusOf(trip.url, `..%2f${note.id}%2f${blocks(note)[0]}`), 404);
   await assert.rejects(visit(`${trip.url.split('#')[0]}#${note.url.split('#')[1]}`), /incomplete/);
-  const stored = Buffer.concat([...readDirectory(join(host.dir, 'records')).values()]);
+  const records = Buffer.concat([...readDirectory(join(host.dir, 'records')).values()]);
   for (const secret of ['ferry', 'Plan.md', 'Trip', trip.url.split('#')[1], FILM.subarray(0, 32)]) {
-    assert.ok(!stored.includes(secret));
+    assert.ok(!records.includes(secret));
   }
   Object.assign(world, { trip, note });
 }
 
-async function followsItsSource({ vault, create, trip, note, blocks }) {
-  const frozen = await create('Trip/Plan.md', '--snapshot');
+async function followsItsSource({ ana, vault, create, trip, note, listed, blocks }) {
+  const [snapshot, following] = [await create('Trip/Plan.md', '--snapshot'), await create('Trip/Plan.md', '--follow')];
   const { link, listing } = await visit(trip.url);
-  writeFileSync(join(vault, 'Trip/Plan.md'), 'Take the train');
+  const [before, after] = [FILES['Trip/Plan.md'], 'Take the train ![[map.svg]] ![[tax.txt]]'];
+  writeFileSync(join(vault, 'Trip/Plan.md'), after);
   writeFileSync(join(vault, 'Trip/new.txt'), 'New');
   rmSync(join(vault, 'Trip/raw/film.bin'));
   await shows(trip, ['Plan.md', 'empty.txt', 'map.svg', 'new.txt']);
-  const text = async ({ url }) => String((await visit(url).catch(() => undefined))?.files.get('Plan.md'));
-  await until('the note is updated', async () => (await text(note)) === 'Take the train');
   await until('the deleted file is gone', async () => blocks(trip).length === 4);
   await assert.rejects(link.read(listing.files.at(-1)), /no longer shared/);
   assert.equal((await link.listing()).files.length, 4);
-  assert.match(await text(frozen), /ferry/);
+
+  const map = { 'map.svg': FILES['Trip/map.svg'] };
+  await serves(following, { 'Plan.md': after, ...map });
+  for (const fixed of [note, snapshot]) await serves(fixed, { 'Plan.md': before, ...map });
+  await eventually(async () => [(await listed(following)).has_changes, (await listed(note)).has_changes], [true, true]);
+  const { added, changed, removed, digest, list } = await run(ana, 'link update --dry-run', note.id);
+  assert.deepEqual([added, changed, removed, list.files.at(-1).source_path], [['tax.txt'], ['Plan.md'], [], 'tax.txt']);
+  writeFileSync(join(vault, 'Trip/Plan.md'), 'Walk ![[map.svg]]');
+  await assert.rejects(ana.ask('link.update', { id: note.id, digest }), /changed since they were listed/);
+  assert.equal((await run(ana, 'link update', note.id)).link.url, note.url);
+  await serves(note, { 'Plan.md': 'Walk ![[map.svg]]', ...map });
+  assert.equal((await listed(note)).has_changes, false);
 }
 
 async function aFileIsFollowedThroughRenames({ ana, vault, create }) {
   writeFileSync(join(vault, 'lease.txt'), 'A lease');
-  const link = await create('lease.txt');
+  const link = await create('lease.txt', '--follow');
   await ana.ask('files.move', { folder: 'Vault', path: 'lease.txt', to: 'old.txt' });
   await ana.ask('files.put', { folder: 'Vault', path: 'lease.txt', data: btoa('Private') });
   assert.equal(String((await shows(link, ['old.txt'])).files.get('old.txt')), 'A lease');
   await ana.ask('files.delete', { folder: 'Vault', path: 'old.txt' });
   await shows(link, []);
+}
+
+async function aReusedFileName(world) {
+  const { ana, vault, create, listed } = world;
+  await write(world, { 'Scans/scan.txt': 'A contract', 'Scans/Todo.md': 'Sign it' });
+  const note = await create('Scans/Todo.md', '--follow');
+  const [fixed, following] = [await create('Scans/scan.txt'), await create('Scans/scan.txt', '--follow')];
+  await ana.stop();
+  renameSync(join(vault, 'Scans/scan.txt'), join(vault, 'Scans/contract.txt'));
+  writeFileSync(join(vault, 'Scans/scan.txt'), 'A diagnosis');
+  renameSync(join(vault, 'Scans/Todo.md'), join(vault, 'Scans/Done.md'));
+  writeFileSync(join(vault, 'Scans/Todo.md'), 'See a doctor');
+  await ana.start();
+  await nextPass(world);
+  await serves(note, { 'Todo.md': 'Sign it' });
+  assert.match((await listed(note)).question, /earlier one is now in Scans.Done.md/);
+  await run(ana, 'link revoke', note.id);
+  for (const link of [fixed, following]) await serves(link, { 'scan.txt': 'A contract' });
+  assert.match((await listed(following)).question, /earlier ones are now in Scans.contract.txt/);
+  assert.match(await warnings(ana), new RegExp(`publishes nothing new.*link update ${following.id}`));
+
+  await run(ana, 'link update', following.id, join(vault, 'Scans/contract.txt'));
+  await write(world, { 'Scans/contract.txt': 'A signed contract' });
+  await serves(following, { 'contract.txt': 'A signed contract' });
+  assert.doesNotMatch(await warnings(ana), /publishes nothing new/);
+  rmSync(join(vault, 'Scans'), { recursive: true });
+  for (const link of [fixed, following]) await shows(link, []);
+}
+
+async function aSlowSave(world) {
+  const { vault, create } = world;
+  await write(world, { 'Work/a.txt': 'A1', 'Work/b.txt': 'B1' });
+  const [a, b, fixed] = [await create('Work/a.txt', '--follow'), await create('Work/b.txt', '--follow'), await create('Work/a.txt')];
+  renameSync(join(vault, 'Work/a.txt'), join(vault, 'Work/~WRL0002.tmp'));
+  renameSync(join(vault, 'Work/b.txt'), join(vault, 'Work/b.bak'));
+  await write(world, {});
+  await write(world, { 'Work/a.txt': 'A2', 'Work/b.txt': 'B2' });
+  rmSync(join(vault, 'Work/~WRL0002.tmp'));
+  await nextPass(world);
+  await serves(a, { 'a.txt': 'A2' });
+  await serves(b, { 'b.txt': 'B2' });
+  await serves(fixed, { 'a.txt': 'A1' });
+}
+
+async function withheldFiles(world) {
+  const { ana, vault, create } = world;
+  const paths = ['Deleted/blurry.txt', 'Locked/passport.txt', 'a.txt', 'b.txt', 'pin.txt'];
+  await write(world, Object.fromEntries(paths.map((path) => [`Takeout/${path}`, path])));
+  chmodSync(join(vault, 'Takeout/pin.txt'), 0o600);
+  const { link, list } = await run(ana, 'link create Vault/Takeout');
+  assert.deepEqual(list.withheld.map(({ reason, include }) => `${reason} ${include}`), ['deleted archived', 'locked archived', 'private private']);
+  await shows(link, ['a.txt', 'b.txt']);
+  await shows(await create('Takeout', '--include', 'private,archived'), paths);
+
+  const [a, b] = [await create('Takeout/a.txt'), await create('Takeout/b.txt')];
+  chmodSync(join(vault, 'Takeout/a.txt'), 0o600);
+  await write(world, { '.rhizomeignore': 'Takeout/b.txt\n' });
+  for (const withdrawn of [link, a, b]) await shows(withdrawn, []);
+  assert.match((await attempt(ana, 'link update', a.id)).output, /a.txt: private.*--include private/s);
+}
+
+async function hiddenText(world) {
+  const { vault, create, listed } = world;
+  const text = '---\nsalary: 1\n---\nSee ![[ticket.txt]]%% and ![[tax.txt]]%% ![[later.txt]]\n';
+  await write(world, { 'Tour/Tour.md': text, 'Tour/ticket.txt': 'Seat 12', 'Medical/ticket.txt': 'A referral' });
+  const links = [await create('Tour/Tour.md'), await create('Tour/Tour.md', '--follow'), await create('Tour')];
+  const note = { 'Tour.md': 'See ![[ticket.txt]] ![[later.txt]]\n' };
+  for (const link of links) await serves(link, { ...note, 'ticket.txt': 'Seat 12' });
+  const whole = await create('Tour/Tour.md', '--include', 'comments,properties');
+  await serves(whole, { 'Tour.md': text, 'ticket.txt': 'Seat 12', 'tax.txt': FILES['tax.txt'] });
+
+  // Both embeds can now resolve only to files that were never approved.
+  rmSync(join(vault, 'Tour/ticket.txt'));
+  await write(world, { 'Medical/later.txt': 'A result' });
+  await nextPass(world);
+  for (const link of links) await serves(link, note);
+  assert.equal((await listed(links[1])).question, null);
+}
+
+async function severalNotes({ ana }) {
+  const { id: space } = await run(ana, 'space create Kitchen');
+  for (const title of ['Soup', 'Cake']) await ana.ask('data.set', { path: `notes/${title}`, fields: { title, body: title } });
+  const moved = (await run(ana, 'link create --note notes/Cake')).link;
+  await ana.ask('data.set', { space, path: 'notes/Cake', fields: { title: 'Cake', body: 'Our cake' } });
+  await run(ana, 'data delete notes/Cake');
+  await shows(moved, []);
+  assert.equal((await run(ana, 'link update --note notes/Cake --space Kitchen', moved.id)).link.space, space);
+  await serves(moved, { 'Cake.md': 'Our cake' });
+
+  const source = { kind: 'notes', title: 'Recipes', notes: [{ note: 'notes/Soup' }, { note: 'notes/Cake', space }] };
+  const { link } = (await Array.fromAsync(lines(ana.dir, 'link.create', { source }))).at(-1).data;
+  await serves(link, { 'Soup.md': 'Soup', 'Cake.md': 'Our cake' });
+  await run(ana, 'data delete notes/Cake --space Kitchen');
+  await serves(link, { 'Soup.md': 'Soup' });
 }
 
 async function hiddenFiles({ ana }) {
@@ -136,6 +274,7 @@ async function aFileNamedByAMember({ ana, vault, create }) {
   // An earlier edit of the same line would become a conflict copy.
   await until('the file has the new line', () => readFileSync(join(vault, 'Route.md'), 'utf8').includes('tax.txt'));
   appendFileSync(join(vault, 'Route.md'), '![[for-ben.txt]]\n');
+  await run(ana, 'link update', link.id);
   await shows(link, ['Route.md', 'map.svg', 'for-ben.txt']);
   await run(ana, 'link revoke', link.id);
 }
@@ -157,13 +296,18 @@ async function aLaterDirectoryStaysPrivate({ ana, vault, create, listed }) {
     await shows(later, [...names, 'for-cleo.txt']);
   }
   assert.equal((await visit(link.url)).files.size, 0);
+  assert.match((await listed(link)).question, /another directory is now named Outbox/);
+  assert.deepEqual((await run(ana, 'link update', link.id)).added, ['1.txt', '2.txt', 'for-cleo.txt']);
+  rmSync(join(vault, 'Outbox/1.txt'));
+  writeFileSync(join(vault, 'Outbox/3.txt'), 'More');
+  await shows(link, ['2.txt', '3.txt', 'for-cleo.txt']);
 }
 
-async function aRenamedDirectory({ vault, create, listed }) {
-  const link = await create('Trip 2');
-  renameSync(join(vault, 'Trip 2'), join(vault, 'Trip 3'));
-  await shows(link, []);
-  await until('the list says why', async () => /was renamed.*create a new link/.test((await listed(link)).reason));
+async function aRenamedDirectory(world) {
+  const link = await world.create('Trip 2');
+  renameSync(join(world.vault, 'Trip 2'), join(world.vault, 'Trip 3'));
+  await write(world, { 'Trip 2/private.txt': 'Private', 'Trip 3/more.txt': 'More' });
+  await shows(link, ['more.txt', 'other.txt']);
 }
 
 async function policy({ trip }) {
@@ -178,8 +322,7 @@ async function policy({ trip }) {
 }
 
 async function passwords({ create }) {
-  const file = join(await folderWith('secret', { password: 'two  words\n' }), 'password');
-  const { url } = await create('Trip/map.svg', '--password-file', file);
+  const { url } = await create('Trip/map.svg', '--password-file', await file('password', 'two  words\n'));
   for (const wrong of ['', 'two words']) await assert.rejects(visit(url, wrong), /password is wrong/);
   assert.equal((await visit(url, 'two  words')).listing.title, 'map.svg');
 }
@@ -312,6 +455,37 @@ async function operator({ host, trip, listed, blocks }) {
   await visit(trip.url);
 }
 
+async function repair(world) {
+  const { host, ana, create, listed } = world;
+  await write(world, { 'Deeds/deed.txt': 'First', 'Deeds/Deed.md': 'First' });
+  const links = [await create('Deeds/deed.txt'), await create('Deeds/Deed.md'), await create('Deeds')];
+  await write(world, { 'Deeds/deed.txt': 'Second', 'Deeds/Deed.md': 'Second' });
+  const expected = [{ 'deed.txt': 'First' }, { 'Deed.md': 'First' }, { 'Deed.md': 'Second', 'deed.txt': 'Second' }];
+  const allServe = async () => {
+    for (const [at, link] of links.entries()) await serves(link, expected[at]);
+  };
+  await allServe();
+
+  for (const [at, link] of links.entries()) {
+    for (const name of world.blocks(link)) {
+      const path = join(stored(host, link.id), name);
+      if (at === 0) rmSync(path);
+      else writeFileSync(path, readFileSync(path).map((byte, offset) => (offset === 20 ? byte ^ 1 : byte)));
+    }
+    await assert.rejects(visit(link.url));
+  }
+  await until('the owner learns of it', async () => (await listed(links[2])).damaged > 0);
+  await allServe();
+
+  await host.stop();
+  for (const { id } of links) for (const path of [stored(host, id), join(host.dir, 'records/links', id)]) rmSync(path, { recursive: true });
+  await host.start();
+  await allServe();
+  const { state, expires_ms, traffic_bytes_max } = await listed(links[0]);
+  assert.deepEqual([state, expires_ms, traffic_bytes_max], ['active', links[0].expires_ms, links[0].traffic_bytes_max]);
+  assert.doesNotMatch(await warnings(ana), /the link to/);
+}
+
 async function revoking({ ana, vault, trip, listed, blocks }) {
   const { link, listing } = await visit(trip.url);
   assert.equal((await run(ana, 'link revoke', trip.id.slice(0, 8))).state, 'revoked');
@@ -324,7 +498,7 @@ async function revokingOffline({ host, ana, note, listed }) {
   await host.stop();
   const { code, data } = await attempt(ana, 'link revoke', note.url);
   assert.deepEqual([code, data.state], [7, 'revoking']);
-  assert.match(JSON.stringify((await ana.ask('status')).warnings), /still works until/);
+  assert.match(await warnings(ana), /still works until/);
   await ana.stop();
   await host.start();
   assert.equal(await statusOf(note.url), 200);
@@ -342,6 +516,34 @@ async function expiry({ clock, ana, create, listed, blocks }) {
   await ana.start();
   await until('the host deletes it', async () => blocks(short).length === 0);
   assert.equal((await listed(short)).state, 'expired');
+}
+
+async function aRemovedDevice(world) {
+  const { t, host, ana, vault, create, listed } = world;
+  const password = await file('password', 'plum');
+  await write(world, { 'Inbox/a.txt': 'A', 'Inbox/b.txt': 'B' });
+  const link = await create('Inbox', '--password-file', password);
+  const spare = await Pod.empty(t);
+  let joining;
+  await linkDevice(ana, async ({ words }) => {
+    joining = stream(spare, 'device join --name spare --at', `127.0.0.1:${host.port}`, '--code-file', await file('code', words));
+    return (await joining('digits')).digits;
+  });
+  await joining('data');
+  await spare.stop();
+  const { steps } = await run(ana, 'device lost spare --confirm=spare');
+  assert.match(String(steps), /can still read what your links show now/);
+
+  await write(world, { 'Inbox/a.txt': 'A2', 'Inbox/c.txt': 'C' });
+  rmSync(join(vault, 'Inbox/b.txt'));
+  await serves(link, { 'a.txt': 'A' }, 'plum');
+  assert.match(await warnings(ana), /a removed device knows its address/);
+  await assert.rejects(ana.run('link', 'update', link.id), { code: 2, stdout: /needs a password/ });
+  const updated = await run(ana, 'link update', link.id, '--password-file', password);
+  assert.deepEqual([updated.new_address, updated.link.expires_ms, await statusOf(link.url)], [true, link.expires_ms, 404]);
+  await write(world, { 'Inbox/d.txt': 'D' });
+  await serves(updated.link, { 'a.txt': 'A2', 'c.txt': 'C', 'd.txt': 'D' }, 'plum');
+  assert.equal((await listed(updated.link)).needs_new_address, false);
 }
 
 async function removingTheHost({ host, ana, create }) {

@@ -164,6 +164,7 @@ pub async fn lost(caller: &Caller, request: LostRequest) -> Result<LostAnswer, A
     };
     let mut steps = steps(&device, &facts);
     steps.extend(steps_here(&identity, member.id, reform.is_some()).await?);
+    steps.extend(links_stay_readable(node, &identity, &member).await);
     let mut cautions = cautions(&identity, &facts, &member).await?;
     cautions.extend(data_cautions(&identity, &facts, &member).await);
     cautions.extend(waits_for_voters(&facts, &member).filter(|_| reform.is_none()));
@@ -397,6 +398,17 @@ async fn data_cautions(identity: &Identity, facts: &Facts, leaving: &Member) -> 
         ));
     }
     cautions
+}
+
+/// The keys of links are not rotated with the identity's, because visitors hold them too.
+async fn links_stay_readable(node: &Node, identity: &Identity, leaving: &Member) -> Option<String> {
+    let holdings = node.holdings(identity).await;
+    let has_links = holdings.iter().any(|it| it.kind() == rhizome_api::holding::LINK);
+    (has_links && leaving.trusted).then(|| {
+        "it can still read what your links show now, until they expire or you revoke them. They \
+         publish nothing new until rhizome link update gives each a new address"
+            .to_owned()
+    })
 }
 
 /// A computer is another device in each identity, and nothing says that they are one.

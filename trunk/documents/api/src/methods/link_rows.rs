@@ -7,6 +7,9 @@ macro_rules! with_link_rows { ($($rows:tt)*) => { methods! {
     /// Uploads an encrypted copy to the cloud peer, and returns its link. Supports a dry run.
     LinkCreate = "link.create": link::LinkCreateRequest => link::LinkCreated, link::LinkEvent
         { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Shows how a link's source has changed, and publishes it as it is now. Supports a dry run.
+    LinkUpdate = "link.update": link::LinkUpdateRequest => link::LinkUpdated, link::LinkEvent
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
     /// Lists the identity's links, including those to the data of its spaces.
     LinkList = "link.list": Empty => link::LinksAnswer
         { apps: No, space: No, lens: No, console: Yes, audit: No };

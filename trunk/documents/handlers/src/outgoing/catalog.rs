@@ -70,6 +70,21 @@ impl Catalog {
         Ok(found.map(|version| files.item(&replica, path, version)))
     }
 
+    /// Passes a folder's versions to `read`: current and ended, the oldest first.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the folder cannot be read.
+    pub async fn inspect<T>(
+        &mut self,
+        context: &dyn Context,
+        folder: &str,
+        read: impl FnOnce(Option<&Folder>, &[Version]) -> T,
+    ) -> Result<T, ApiError> {
+        let files = self.files(context, &context.replica()?, folder).await?;
+        Ok(read(files.folder.as_ref(), &files.versions))
+    }
+
     pub(super) async fn files(
         &mut self,
         context: &dyn Context,

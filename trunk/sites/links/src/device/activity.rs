@@ -1,6 +1,8 @@
 //! What the methods and the upkeep of one pod tell each other about links.
 
 use crate::protocol::LinkId;
+use rhizome_api::format::counted;
+use rhizome_api::import::Item as Omitted;
 use rhizome_home::blocking::lock;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
@@ -15,6 +17,8 @@ pub(crate) struct Activity {
     pub(super) shortfalls: Notices,
     /// Why a link lacks recent changes.
     pub(super) failures: Notices,
+    /// That the host has damaged or lost a link, until it is repaired.
+    pub(super) faults: Notices,
     changes: watch::Sender<()>,
 }
 
@@ -33,14 +37,20 @@ impl Notices {
     }
 }
 
-/// Marks a link as being created, until it is dropped.
+/// The notice about files that a link lacks.
+pub(super) fn notice(omitted: &[Omitted]) -> Option<String> {
+    let (Omitted { path, reason }, count) = (omitted.first()?, omitted.len() as u64);
+    Some(format!("it lacks {}; {path}: {reason}", counted(count, "file", "files")))
+}
+
+/// Marks a link as being created or updated, until it is dropped.
 pub(super) struct Creating<'a> {
     activity: &'a Activity,
     id: LinkId,
 }
 
 impl Activity {
-    /// Returns `None` if another request is creating the link.
+    /// Returns `None` if another request is creating or updating the link.
     pub(super) fn begin(&self, id: &LinkId) -> Option<Creating<'_>> {
         let is_first = lock(&self.creating).insert(id.clone());
         is_first.then(|| Creating { activity: self, id: id.clone() })
@@ -48,6 +58,12 @@ impl Activity {
 
     pub(super) fn is_creating(&self, id: &LinkId) -> bool {
         lock(&self.creating).contains(id)
+    }
+
+    /// Replaces the notices about a link that the user has just published.
+    pub(super) fn published(&self, id: &LinkId, omitted: &[Omitted]) {
+        [&self.shortfalls, &self.failures, &self.faults].iter().for_each(|it| it.set(id, None));
+        self.omissions.set(id, notice(omitted));
     }
 
     /// Wakes the upkeep.

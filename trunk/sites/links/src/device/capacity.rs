@@ -39,8 +39,7 @@ mod tests {
 
     fn file(blocks: u64) -> Listed {
         let object = Object { key: Key([1; 32]), bytes: blocks * CHUNK_BYTES as u64 };
-        let path = "a".to_owned();
-        Listed { path, object, caption: None, target: None, thumbnail: None, preview: None }
+        Listed::new("a".to_owned(), object)
     }
 
     #[test]

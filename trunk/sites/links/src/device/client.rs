@@ -1,6 +1,6 @@
 //! Sends link requests over the identity's existing connection to a cloud peer.
 
-use crate::protocol::{Request, STREAM, Status, from_frame, to_frame};
+use crate::protocol::{BlockName, LinkId, Request, STREAM, Status, from_frame, to_frame};
 use rhizome_api::{ApiError, PROBLEMS, Problem};
 use rhizome_identity::DeviceId;
 use rhizome_node::identity::facts::Facts;
@@ -59,7 +59,17 @@ impl Client {
     }
 
     pub(super) async fn list(&self) -> Result<Vec<Status>, ApiError> {
-        self.call(&Request::List, &[]).await
+        self.call(&Request::List { now_ms: rhizome_home::clock::now_ms() }, &[]).await
+    }
+
+    /// A link's head, or one of its blocks.
+    pub(super) async fn read(
+        &self,
+        id: &LinkId,
+        block: Option<BlockName>,
+    ) -> Result<Vec<u8>, ApiError> {
+        let ((), bytes) = self.exchange(&Request::Read { id: id.clone(), block }, &[]).await?;
+        Ok(bytes)
     }
 
     pub(super) async fn call<T: DeserializeOwned>(
@@ -67,6 +77,15 @@ impl Client {
         request: &Request,
         blocks: &[u8],
     ) -> Result<T, ApiError> {
+        Ok(self.exchange(request, blocks).await?.0)
+    }
+
+    /// Returns the response, and the bytes that follow it.
+    async fn exchange<T: DeserializeOwned>(
+        &self,
+        request: &Request,
+        blocks: &[u8],
+    ) -> Result<(T, Vec<u8>), ApiError> {
         let frame = to_frame(request, blocks);
         // A request is repeated once if the connection ends under it.
         for _ in 0..2 {
@@ -81,7 +100,8 @@ impl Client {
             };
             match timeout(REQUEST_TIMEOUT, exchange).await.map_err(|_| self.unreachable())? {
                 Ok(Some(frame)) => {
-                    return from_frame::<Result<T, ApiError>>(&frame)?.0.map_err(|it| refusal(&it));
+                    let (response, bytes) = from_frame::<Result<T, ApiError>>(&frame)?;
+                    return Ok((response.map_err(|it| refusal(&it))?, bytes.to_vec()));
                 }
                 _ if connection.ended().is_some() => {}
                 _ => {

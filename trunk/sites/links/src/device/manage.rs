@@ -2,17 +2,23 @@
 
 use super::activity::Activity;
 use super::client::Client;
-use super::record::Record;
+use super::list::Mode;
+use super::plan::Plan;
+use super::reconcile::fault;
+use super::record::{self, Record};
+use super::removals::Removals;
+use super::source::{Current, Holders};
 use crate::protocol::{Request, Status};
 use futures_util::future::join_all;
 use rhizome_api::link::{Link, LinkIdRequest, LinkState, LinksAnswer};
 use rhizome_api::{ApiError, Problem};
+use rhizome_handlers::outgoing::Catalog;
 use rhizome_home::clock;
 use rhizome_identity::DeviceId;
 use rhizome_node::{Caller, Identity, Node};
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 const HOST_GONE: &str = "its cloud peer was removed";
 
@@ -22,7 +28,7 @@ const LISTED_MS: u64 = 30 * 24 * 60 * 60 * 1000;
 /// How long a user waits for a host, also behind an upload.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
-async fn in_time<T>(
+pub(super) async fn in_time<T>(
     client: &Client,
     request: impl Future<Output = Result<T, ApiError>>,
 ) -> Result<T, ApiError> {
@@ -43,10 +49,13 @@ pub(crate) async fn list(caller: &Caller) -> Result<LinksAnswer, ApiError> {
             Err(_) => answer.unreachable.push(client.name.clone()),
         }
     }
+    let (removals, mut catalog) = (Removals::of(&identity).await?, Catalog::default());
+    let (activity, deadline) = (node.state::<Activity>(), Instant::now() + RESPONSE_TIMEOUT);
     for record in Record::all(&identity)? {
         let status = statuses.iter().position(|it| it.id == record.id);
         let status = status.map(|at| statuses.swap_remove(at));
-        let is_live = clients.iter().any(|client| client.id() == record.host);
+        let client = clients.iter().find(|client| client.id() == record.host);
+        let is_live = client.is_some();
         let is_old = record.expires_ms.saturating_add(LISTED_MS) < clock::now_ms();
         let is_gone = responded.contains(&record.host) || record.deleted || !is_live;
         if status.is_none() && (is_old || (record.revoked && is_gone)) {
@@ -54,8 +63,20 @@ pub(crate) async fn list(caller: &Caller) -> Result<LinksAnswer, ApiError> {
         }
         let is_lost = responded.contains(&record.host);
         let absent = if is_lost { LinkState::Lost } else { LinkState::Unknown };
-        let mut link = record.describe(status, absent);
-        let Activity { failures, shortfalls, omissions, .. } = node.state();
+        if let Some(fault) = fault(&record, status.as_ref()).filter(|_| is_lost)
+            && !activity.is_creating(&record.id)
+        {
+            activity.faults.set(&record.id, Some(fault));
+            activity.announce();
+        }
+        let mut link = record.describe(status, absent, removals.expose(&record));
+        let needs_host = record.list.is_none() && !responded.contains(&record.host);
+        if let Some(client) = client.filter(|_| !needs_host) {
+            // A source that cannot be read has a notice from the upkeep.
+            let compared = Box::pin(has_changes(client, &record, &mut catalog));
+            link.has_changes = matches!(timeout_at(deadline, compared).await, Ok(Ok(true)));
+        }
+        let Activity { failures, shortfalls, omissions, .. } = activity;
         let notice = [failures, shortfalls, omissions].iter().find_map(|it| it.get(&record.id));
         link.reason = link.reason.or((!is_live).then(|| HOST_GONE.to_owned())).or(notice);
         answer.links.push(link);
@@ -64,6 +85,20 @@ pub(crate) async fn list(caller: &Caller) -> Result<LinksAnswer, ApiError> {
     answer.links.extend(statuses.into_iter().map(Status::describe));
     answer.links.sort_by_key(|link| std::cmp::Reverse(link.created_ms));
     Ok(answer)
+}
+
+async fn has_changes(
+    client: &Client,
+    record: &Record,
+    catalog: &mut Catalog,
+) -> Result<bool, ApiError> {
+    let waits = matches!(record.mode(), Mode::Fixed | Mode::Text);
+    if !waits || record.is_legacy() || record.has_ended() {
+        return Ok(false);
+    }
+    let holders = Holders::open(client, record.space.as_deref(), &record.source).await?;
+    let current = &Current::read(holders, record, catalog).await?;
+    Plan { client, record, current, is_frozen: false, is_damaged: false }.has_changes().await
 }
 
 pub(crate) async fn revoke(caller: &Caller, request: LinkIdRequest) -> Result<Link, ApiError> {
@@ -86,7 +121,7 @@ pub(crate) async fn revoke(caller: &Caller, request: LinkIdRequest) -> Result<Li
         }
     };
     node.state::<Activity>().announce();
-    let link = record.describe(None, LinkState::Revoking);
+    let link = record.describe(None, LinkState::Revoking, false);
     Ok(Link { reason: result.err().filter(|_| link.state == LinkState::Revoking), ..link })
 }
 
@@ -130,11 +165,13 @@ async fn revoke_unrecorded(clients: &[Client], prefix: &str) -> Result<Link, Api
         [only] => only.clone(),
         _ => return Err(ambiguous(prefix)),
     };
+    // Otherwise a pod that has the record would take the link for lost.
+    record::mark_revoked(&client.identity, &status.id).await?;
     in_time(client, client.call::<()>(&Request::Revoke { id: status.id.clone() }, &[])).await?;
     Ok(Link { state: LinkState::Revoked, stored_bytes: 0, ..status.describe() })
 }
 
-fn ambiguous(prefix: &str) -> ApiError {
+pub(super) fn ambiguous(prefix: &str) -> ApiError {
     let message = format!("several links have an id that starts with `{prefix}`");
     ApiError::new(Problem::USAGE, message).hint("rhizome link list")
 }
