@@ -47,6 +47,8 @@ pub(crate) struct Status {
     pub inode: u64,
     pub mtime_ns: i64,
     pub ctime_ns: i64,
+    /// The creation time, or 0 if the call or the file system does not report it.
+    pub birth_ns: i64,
     /// Permission bits.
     pub mode: u32,
     /// User and group.
@@ -200,13 +202,17 @@ mod unix {
             // FUSE would answer from its cache, where a removed name lives on in another case.
             let flags =
                 AtFlags::SYMLINK_NOFOLLOW | AtFlags::NO_AUTOMOUNT | AtFlags::STATX_FORCE_SYNC;
-            let found = fs::statx(&self.0, name, flags, fs::StatxFlags::BASIC_STATS)?;
+            let wanted = fs::StatxFlags::BASIC_STATS | fs::StatxFlags::BTIME;
+            let found = fs::statx(&self.0, name, flags, wanted)?;
+            let has_birth = found.stx_mask & fs::StatxFlags::BTIME.bits() != 0;
+            let birth_ns = nanoseconds(found.stx_btime.tv_sec, found.stx_btime.tv_nsec);
             Ok(Status {
                 kind: kind(FileType::from_raw_mode(found.stx_mode.into())),
                 size: found.stx_size,
                 inode: found.stx_ino,
                 mtime_ns: nanoseconds(found.stx_mtime.tv_sec, found.stx_mtime.tv_nsec),
                 ctime_ns: nanoseconds(found.stx_ctime.tv_sec, found.stx_ctime.tv_nsec),
+                birth_ns: if has_birth { birth_ns } else { 0 },
                 mode: u32::from(found.stx_mode) & 0o777,
                 owner: (found.stx_uid, found.stx_gid),
                 device: fs::makedev(found.stx_dev_major, found.stx_dev_minor),
@@ -470,6 +476,10 @@ mod unix {
             inode: wide(found.st_ino) as u64,
             mtime_ns: nanoseconds(found.st_mtime, found.st_mtime_nsec),
             ctime_ns: nanoseconds(found.st_ctime, found.st_ctime_nsec),
+            #[cfg(target_os = "macos")]
+            birth_ns: nanoseconds(found.st_birthtime, found.st_birthtime_nsec).max(0),
+            #[cfg(not(target_os = "macos"))]
+            birth_ns: 0,
             mode: wide(found.st_mode) as u32 & 0o777,
             owner: (found.st_uid, found.st_gid),
             device: wide(found.st_dev) as u64,

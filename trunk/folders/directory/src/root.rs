@@ -3,7 +3,7 @@
 use crate::marker::MARKER_FILE;
 use crate::platform::{self, Dir, Family, Status, Type};
 use rhizome_files::{Kind, STATE_DIRECTORY};
-use rhizome_folder::{Found, Stamp};
+use rhizome_folder::{Found, Identity, Stamp};
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
@@ -33,6 +33,8 @@ pub(crate) struct Volume {
     pub has_inodes: bool,
     /// Whether every change causes an event.
     pub has_events: bool,
+    /// See [`Identity::volume`]. `None` if directories cannot be told apart.
+    numbering: Option<u64>,
 }
 
 /// Whether `path` is on FUSE or a network file system. Files are replaced there in two renames, so
@@ -50,7 +52,15 @@ impl Volume {
         let has_modes =
             cfg!(unix) && (is_native || (is_marked && stores_modes(dir).unwrap_or(false)));
         let has_events = family != Family::Remote;
-        Self { device, has_modes, has_inodes: is_native || (has_modes && has_events), has_events }
+        let has_inodes = is_native || (has_modes && has_events);
+        // Whatever changes the inodes or birth times of all directories also changes this one's.
+        // FAT stores none for its top directory, which only a read-only source has to use.
+        let witness = || dir.status(STATE_DIRECTORY.as_ref()).or_else(|_| dir.status(".".as_ref()));
+        let numbering = has_events.then(witness).and_then(Result::ok).map(|status| {
+            let inode = if has_inodes { status.inode } else { 0 };
+            inode.rotate_left(32) ^ status.birth_ns.cast_unsigned()
+        });
+        Self { device, has_modes, has_inodes, has_events, numbering }
     }
 
     pub(crate) fn stamp(self, status: &Status) -> Stamp {
@@ -74,7 +84,12 @@ impl Volume {
         };
         let executable = self.has_modes.then_some(kind == Kind::File && status.is_executable());
         let private = self.has_modes.then_some(status.is_private());
-        Some(Found { kind, stamp: self.stamp(status), executable, private })
+        let stamp = self.stamp(status);
+        let identity = match self.numbering.filter(|_| kind == Kind::Directory) {
+            Some(volume) => Identity { volume, inode: stamp.inode, birth_ns: status.birth_ns },
+            None => Identity::UNKNOWN,
+        };
+        Some(Found { kind, stamp, identity, executable, private })
     }
 
     /// Whether the entry is a file or link with this stamp.

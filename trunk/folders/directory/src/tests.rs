@@ -1,5 +1,6 @@
 //! Tests on real temporary directories. Mounts and exFAT are tested end to end, in `tests/it`.
 
+mod identity;
 mod recovery;
 mod scanning;
 mod watching;

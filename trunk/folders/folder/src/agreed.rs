@@ -9,7 +9,8 @@ pub(crate) mod format;
 use crate::disk::{Found, StageId, Stamp};
 use crate::guard::Guard;
 use crate::heads::Summary;
-use crate::paged::PagedMap;
+use crate::identity::Identity;
+use crate::paged::{PagedMap, path_of};
 use entries::Entries;
 use format::Header;
 use rhizome_files::{FolderId, Kind, RelPath, VersionId};
@@ -17,7 +18,7 @@ use std::collections::BTreeSet;
 use std::io::{self, Read};
 
 /// How many earlier versions an entry remembers.
-const EARLIER_MAX: usize = 8;
+pub(crate) const EARLIER_MAX: usize = 8;
 
 /// The file is rewritten once it has this many records more than twice the entries.
 const SLACK_RECORDS: usize = 1024;
@@ -30,6 +31,8 @@ pub(crate) struct Entry {
     /// them connects the file to the history that remains.
     pub earlier: Box<[VersionId]>,
     pub stamp: Stamp,
+    /// Which directory of the disk has the version.
+    pub identity: Identity,
     /// The executable bit on the disk, which is not the version's if it could not be written.
     pub disk_executable: Option<bool>,
     /// The file was so young when it was read that a write may have left its stamp unchanged.
@@ -46,6 +49,7 @@ impl Entry {
             version,
             earlier: Box::default(),
             stamp: found.stamp,
+            identity: found.identity,
             disk_executable: found.executable,
             racy: racy && !version.is_directory(),
             detached: false,
@@ -70,7 +74,7 @@ impl Entry {
     /// The file as it was last seen.
     pub fn found(&self) -> Found {
         let (kind, executable) = (self.version.kind, self.disk_executable);
-        Found { kind, stamp: self.stamp, executable, private: None }
+        Found { kind, stamp: self.stamp, identity: self.identity, executable, private: None }
     }
 
     /// Whether it describes `head`. Racing resolutions can give one id either executable bit.
@@ -78,10 +82,25 @@ impl Entry {
         (self.version.id, self.version.executable) == (head.id, head.executable)
     }
 
+    /// Whether `head` is a directory that this one replaced. Restoring a pod can bring it back.
+    pub fn has_replaced(&self, head: &Summary) -> bool {
+        [self.version.kind, head.kind] == [Kind::Directory; 2]
+            && head.file != self.version.file
+            && self.earlier.contains(&head.id)
+    }
+
+    /// Whether `head` is its version, or belongs to a directory that has been at its path.
+    pub fn has_held(&self, head: &Summary) -> bool {
+        head.id == self.version.id
+            || head.is_directory() && head.file == self.version.file
+            || self.has_replaced(head)
+    }
+
     /// Whether a scan shows no change.
     pub fn matches(&self, found: &Found) -> bool {
         Found { private: None, ..*found } == self.found()
-            || self.version.is_directory() && found.kind == Kind::Directory
+            || self.version.is_directory()
+                && (found.kind, found.identity) == (Kind::Directory, self.identity)
     }
 
     /// Like [`Self::matches`], for a file that cannot be read to confirm a change. Its inode and
@@ -136,6 +155,8 @@ pub(crate) enum Write<'a> {
 pub(crate) struct Agreed {
     header: Header,
     entries: Entries,
+    /// The path of each directory that has a unique identity.
+    directories: PagedMap,
     files: u64,
     bytes: u64,
     stored: Option<Stored>,
@@ -151,17 +172,17 @@ struct Stored {
 
 impl Agreed {
     /// The state of a folder that joins.
-    pub fn new(folder: FolderId, counter: u64, map: PagedMap) -> Self {
+    pub fn new(folder: FolderId, counter: u64, [map, directories]: [PagedMap; 2]) -> Self {
         let (unjoined, local, incoming, intents) = Default::default();
         let header = Header { folder, counter, joining: true, unjoined, local, incoming, intents };
         let (entries, unsaved) = (Entries::new(map), BTreeSet::new());
-        Self { header, entries, files: 0, bytes: 0, stored: None, unsaved }
+        Self { header, entries, directories, files: 0, bytes: 0, stored: None, unsaved }
     }
 
     /// Reads a state file, except for a last frame that a crash has torn. After damage to an
     /// earlier frame, the frames before it would describe files that have changed since.
-    pub fn decode(file: &mut dyn Read, map: PagedMap) -> io::Result<Option<Self>> {
-        let mut agreed = Self::new(FolderId([0; 16]), 0, map);
+    pub fn decode(file: &mut dyn Read, maps: [PagedMap; 2]) -> io::Result<Option<Self>> {
+        let mut agreed = Self::new(FolderId([0; 16]), 0, maps);
         let (mut records, mut is_complete) = (0, false);
         let mut rest = loop {
             let bytes = crate::frame::read(file)?;
@@ -219,6 +240,11 @@ impl Agreed {
 
     pub fn get(&self, path: &str) -> Option<Entry> {
         self.entries.get(path).map(|(_, entry)| entry)
+    }
+
+    /// The path whose entry has this identity, if no other directory can have it.
+    pub fn directory(&self, identity: Identity) -> Option<RelPath> {
+        self.directories.get(&identity.pack(), path_of)
     }
 
     /// The number of files and links that sync.
@@ -282,6 +308,15 @@ impl Agreed {
             (self.files, self.bytes) = (self.files + 1, self.bytes.wrapping_add(size));
         }
         let old = self.entries.replace(path, entry);
+        let unique = |entry: &Entry| Some(entry.identity).filter(|it| it.is_unique());
+        if let Some(identity) = old.as_ref().and_then(unique)
+            && self.directory(identity).as_ref() == Some(path)
+        {
+            self.directories.remove(&identity.pack());
+        }
+        if let Some(identity) = entry.and_then(unique) {
+            self.directories.insert(&identity.pack(), path.as_str().as_bytes());
+        }
         if let Some(size) = old.as_ref().and_then(size) {
             (self.files, self.bytes) = (self.files - 1, self.bytes.wrapping_sub(size));
         }

@@ -90,7 +90,7 @@ pub struct Limits {
     /// The size of a page of the trees' indexes. Smaller pages need more memory to list them, and
     /// larger ones make each read from the disk slower.
     pub page_bytes: usize,
-    /// The most pages that each index keeps in memory. A folder has four, and six while it joins.
+    /// The most pages that each index keeps in memory. A folder has five, and seven while it joins.
     pub cached_pages_max: usize,
 }
 

@@ -10,6 +10,7 @@
 //! but each one entirely: a path has either its old or its new contents. The marker and the state
 //! are durable when their methods return.
 
+use crate::identity::Identity;
 use crate::report::Reason;
 use rhizome_files::{FolderId, Kind, RelPath, VersionId};
 use std::io::Read;
@@ -293,6 +294,8 @@ pub struct Found {
     pub kind: Kind,
     /// Its metadata. That of a directory is not used.
     pub stamp: Stamp,
+    /// Which directory it is. [`Identity::UNKNOWN`] for a file or link.
+    pub identity: Identity,
     /// Whether it is executable, or `None` if the file system does not store that.
     pub executable: Option<bool>,
     /// Whether its group and others have no permission, or `None` if that is unknown.

@@ -14,6 +14,7 @@ mod engine;
 pub mod frame;
 mod guard;
 mod heads;
+mod identity;
 mod ids;
 mod join;
 mod local;
@@ -21,6 +22,7 @@ mod merge;
 mod mode;
 mod moves;
 pub mod notes;
+mod order;
 mod paged;
 mod plan;
 mod preview;
@@ -41,6 +43,7 @@ pub use disk::{
     Source, StageId, Stamp,
 };
 pub use engine::{Decision, Engine, Held};
+pub use identity::Identity;
 pub use merge::{MERGE_BYTES_MAX, merge_text};
 pub use mode::Mode;
 pub use report::{

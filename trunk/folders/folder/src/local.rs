@@ -36,6 +36,8 @@ pub(crate) enum Force {
     Rehash,
     /// It needs a current version: its own vanished, or its deletion was refused.
     Save,
+    /// The directory may have been replaced, and needs a new file id.
+    Renew,
 }
 
 /// An agreed path that is absent from the disk.

@@ -2,6 +2,7 @@
 
 use crate::config::Config;
 use crate::disk::{Found, Stamp};
+use crate::heads::Summary;
 use crate::plan::{Apply, Trees};
 use crate::queue::Queue;
 use crate::report::Reason;
@@ -87,7 +88,9 @@ impl Moves {
                 _ => None,
             });
             let entry = trees.agreed.get(root.as_str());
-            if entry.is_none_or(|entry| trees.heads.contains(entry.version.id)) {
+            // A renamed directory leaves a version with another id until its files have moved.
+            let stays = trees.heads.at(root.as_str()).iter().any(Summary::is_directory);
+            if stays || entry.is_none_or(|entry| trees.heads.contains(entry.version.id)) {
                 for (from, to) in moves {
                     // A removal that has failed stays listed.
                     if is_unselected(config, &to) && queue.reason(from).is_none() {

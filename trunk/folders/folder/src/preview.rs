@@ -30,7 +30,8 @@ pub(crate) fn preview(
     if store.is_behind()? {
         return Err(Pause::Incomplete);
     }
-    let agreed = Agreed::new(config.folder, 0, PagedMap::new(disk.scratch(), &config.limits));
+    let maps = [(); 2].map(|()| PagedMap::new(disk.scratch(), &config.limits));
+    let agreed = Agreed::new(config.folder, 0, maps);
     let mut state = State::new(agreed, disk, &config.limits);
     state.read_versions(config, store)?;
     if config.writes_disk() {

@@ -93,6 +93,10 @@ impl Pair {
             private: lower.private || higher.private,
             ..if contents == Contents::Higher { higher.clone() } else { lower.clone() }
         };
+        if lower.kind == Kind::Directory && lower.file != higher.file {
+            // Under either id, its links and shares would publish the other's files.
+            result.file = FileId::split_from(lower.id);
+        }
         let mut copy = None;
         match contents {
             Contents::Lower | Contents::Higher => {}
@@ -270,6 +274,19 @@ mod tests {
         let change = pair.resolve(pair.contents().unwrap(), 0);
         assert_eq!((change.add.len(), change.end), (1, vec![pair.higher.id]));
         assert_eq!(change.add[0].path.as_str(), "a (conflict d3 03030303)");
+    }
+
+    #[test]
+    fn unrelated_directories_on_one_path_become_a_third() {
+        let directory = |id| Version {
+            file: FileId([id; 16]),
+            kind: Kind::Directory,
+            ..version(id, &[], "a", "")
+        };
+        let pair = pair(&[], directory(2), directory(3));
+        let change = pair.resolve(pair.contents().unwrap(), 0);
+        assert_eq!((change.add.len(), change.end.len()), (1, 2));
+        assert!(![pair.lower.file, pair.higher.file].contains(&change.add[0].file));
     }
 
     #[test]

@@ -5,6 +5,7 @@
 
 mod apply;
 mod delete;
+pub(crate) mod directories;
 pub(crate) mod displaced;
 mod join;
 mod leave;
@@ -106,6 +107,7 @@ impl Round<'_> {
         let is_cut_short = self.requests.everything || self.observer.is_cancelled();
         if !is_cut_short {
             self.decide();
+            self.settle_claims();
         }
         self.state.persist(self.disk)?;
 

@@ -6,6 +6,7 @@ use crate::by_path::ByPath;
 use crate::config::{Config, Limits};
 use crate::disk::{Disk, DiskError, DisplacedId, Marker};
 use crate::heads::{Heads, Summary};
+use crate::identity::Identity;
 use crate::ids::Ids;
 use crate::local::Local;
 use crate::moves::Moves;
@@ -14,6 +15,7 @@ use crate::plan::Trees;
 use crate::queue::{Queue, Wait};
 use crate::rate::Rates;
 use crate::report::{Pause, Reason, Report, Skipped};
+use crate::round::directories::Claim;
 use crate::round::displaced::Watch;
 use crate::store::{Lookup, Store, StoreError, Update};
 use crate::tree::{below, covering};
@@ -28,6 +30,8 @@ pub(crate) struct State {
     pub queue: Queue,
     pub rates: Rates,
     pub moves: Moves,
+    /// The ids that wait for their directories.
+    pub claims: BTreeMap<Identity, Claim>,
     /// Resolutions that wait for contents, by the lower version.
     pub unresolved: BTreeMap<VersionId, Wait>,
     /// The paths of those versions as of the last round, so that a report reads no page.
@@ -70,6 +74,7 @@ impl State {
             queue: Queue::default(),
             rates: Rates::default(),
             moves: Moves::default(),
+            claims: BTreeMap::new(),
             unresolved: BTreeMap::new(),
             unresolved_paths: BTreeMap::new(),
             unwritten: Unwritten::default(),
@@ -91,8 +96,9 @@ impl State {
         store: &mut dyn Store,
         ids: &mut Ids,
     ) -> Result<Self, Pause> {
-        let map = PagedMap::new(disk.scratch(), &config.limits);
-        let stored = Agreed::decode(&mut disk.load_state()?, map)
+        let maps =
+            |disk: &mut dyn Disk| [(); 2].map(|()| PagedMap::new(disk.scratch(), &config.limits));
+        let stored = Agreed::decode(&mut disk.load_state()?, maps(disk))
             .map_err(|error| DiskError::Other(format!("cannot read the sync state: {error}")))?;
         // The marker is written first, so a crash can leave it one ahead.
         let stored = stored.filter(|agreed| {
@@ -119,7 +125,7 @@ impl State {
             // A random start keeps the counters of earlier joins from matching by chance.
             let counter = 1 + (u64::from_be_bytes(ids.draw()) >> 16);
             disk.set_marker(Marker { folder: config.folder, counter })?;
-            Agreed::new(config.folder, counter, PagedMap::new(disk.scratch(), &config.limits))
+            Agreed::new(config.folder, counter, maps(disk))
         };
         let mut state = Self { was_synced, ..Self::new(agreed, disk, &config.limits) };
         state.persist(disk)?;

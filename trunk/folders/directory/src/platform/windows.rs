@@ -208,12 +208,14 @@ pub(crate) fn file_status(file: &File) -> io::Result<Status> {
         Ok(after) => nanoseconds(after),
         Err(before) => -nanoseconds(before.duration()),
     };
+    let birth = found.created().ok().and_then(|at| at.duration_since(std::time::UNIX_EPOCH).ok());
     Ok(Status {
         kind,
         size: found.len(),
         inode: details.id,
         mtime_ns,
         ctime_ns: details.changed_ns.unwrap_or(mtime_ns),
+        birth_ns: birth.map_or(0, nanoseconds),
         mode: 0o666,
         owner: (0, 0),
         device: details.volume,

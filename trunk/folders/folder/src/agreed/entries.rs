@@ -3,6 +3,7 @@
 use super::Entry;
 use crate::disk::Stamp;
 use crate::heads::Summary;
+use crate::identity::Identity;
 use crate::paged::{PagedMap, path_of, take};
 use rhizome_files::{RelPath, VersionId};
 use std::collections::BTreeMap;
@@ -76,13 +77,16 @@ impl EntrySet {
 }
 
 fn pack(id: EntryId, entry: &Entry) -> Vec<u8> {
-    let Entry { version, earlier, stamp, disk_executable, racy, detached, unconfirmed } = entry;
+    let Entry { version, earlier, stamp, disk_executable, racy, detached, unconfirmed, .. } = entry;
     let Stamp { size, inode, mtime_ns, ctime_ns } = *stamp;
     let numbers = [id.0, size, inode, mtime_ns.cast_unsigned(), ctime_ns.cast_unsigned()];
     let (has_mode, executable) = (disk_executable.is_some(), *disk_executable == Some(true));
     let mut bytes = version.pack();
     bytes.extend_from_slice(numbers.map(u64::to_le_bytes).as_flattened());
     bytes.extend([has_mode, executable, *racy, *detached, *unconfirmed].map(u8::from));
+    if version.is_directory() {
+        bytes.extend(entry.identity.pack());
+    }
     earlier.iter().for_each(|id| bytes.extend_from_slice(&id.0));
     bytes
 }
@@ -93,8 +97,11 @@ fn unpack(mut bytes: &[u8]) -> (EntryId, Entry) {
     let (id, size, inode) = (EntryId(number()), number(), number());
     let (mtime_ns, ctime_ns) = (number().cast_signed(), number().cast_signed());
     let [has_mode, executable, racy, detached, unconfirmed] = take(&mut bytes);
+    let identity =
+        if version.is_directory() { Identity::unpack(&mut bytes) } else { Identity::UNKNOWN };
     let entry = Entry {
         version,
+        identity,
         earlier: bytes.as_chunks().0.iter().map(|id| VersionId(*id)).collect(),
         stamp: Stamp { size, inode, mtime_ns, ctime_ns },
         disk_executable: (has_mode != 0).then_some(executable != 0),

@@ -5,9 +5,11 @@ use super::{Entry, Intent, Step};
 use crate::disk::{StageId, Stamp};
 use crate::guard::Guard;
 use crate::heads::Summary;
+use crate::identity::Identity;
 use crate::tree::ancestors;
 use rhizome_block::Version;
 use rhizome_files::{Digest, FileId, FolderId, Kind, RelPath, VersionId};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteArray;
 use std::collections::BTreeSet;
@@ -53,9 +55,9 @@ pub(super) struct Frame {
 }
 
 #[derive(Deserialize, Serialize)]
-struct WireFrame {
+struct WireFrame<const V: u8, E> {
     k: FolderState,
-    v: Version<1>,
+    v: Version<V>,
     folder: ByteArray<16>,
     counter: u64,
     joining: bool,
@@ -63,9 +65,13 @@ struct WireFrame {
     complete: bool,
     local: Guard,
     incoming: Guard,
-    records: Vec<(RelPath, Option<WireEntry>)>,
-    intents: Vec<(RelPath, WireEntry, WireStep)>,
+    records: Vec<(RelPath, Option<E>)>,
+    intents: Vec<(RelPath, E, WireStep)>,
 }
+
+/// An entry of version 2: that of version 1, and the identity of a directory.
+#[derive(Deserialize, Serialize)]
+struct IdentifiedEntry(WireEntry, Option<(u64, u64, i64)>);
 
 /// Version, file, kind, hash, flags, executable bit on the disk, stamp, earlier versions.
 #[derive(Deserialize, Serialize)]
@@ -110,8 +116,12 @@ pub(super) fn append(
 /// Decodes the first frame, unless it is damaged or unknown.
 pub(super) fn read(bytes: &[u8]) -> Option<Frame> {
     let (body, _) = crate::frame::split(bytes)?;
-    let frame: WireFrame = rhizome_block::decode_own(body).ok()?;
-    let intent = |(path, entry, step): (_, WireEntry, _)| {
+    read_as::<2, IdentifiedEntry>(body).or_else(|| read_as::<1, WireEntry>(body))
+}
+
+fn read_as<const V: u8, E: DeserializeOwned + Into<Entry>>(body: &[u8]) -> Option<Frame> {
+    let frame: WireFrame<V, E> = rhizome_block::decode_own(body).ok()?;
+    let intent = |(path, entry, step): (_, E, _)| {
         let step = match step {
             WireStep::Save(from) => Step::Save { from },
             WireStep::Write(id) => Step::Write(StageId(id)),
@@ -125,7 +135,7 @@ pub(super) fn read(bytes: &[u8]) -> Option<Frame> {
     let WireFrame { counter, joining, unjoined, local, incoming, .. } = frame;
     let folder = FolderId(*frame.folder);
     let intents = frame.intents.into_iter().map(intent).collect();
-    let records = frame.records.into_iter().map(|(path, entry)| (path, entry.map(Entry::from)));
+    let records = frame.records.into_iter().map(|(path, entry)| (path, entry.map(E::into)));
     let header = Header { folder, counter, joining, unjoined, local, incoming, intents };
     Some(Frame { header, records: records.collect(), is_complete: frame.complete })
 }
@@ -144,9 +154,9 @@ fn write(
             Step::Directory => WireStep::Directory,
             Step::Rename { from } => WireStep::Rename(from),
         };
-        (intent.path.clone(), WireEntry::from(&intent.entry), step)
+        (intent.path.clone(), IdentifiedEntry::from(&intent.entry), step)
     };
-    let frame = WireFrame {
+    let frame = WireFrame::<2, IdentifiedEntry> {
         k: FolderState,
         v: Version,
         folder: header.folder.0.into(),
@@ -156,13 +166,28 @@ fn write(
         complete,
         local: header.local.clone(),
         incoming: header.incoming.clone(),
-        records: records.map(|(path, entry)| (path, entry.as_ref().map(WireEntry::from))).collect(),
+        records: records.map(|(path, entry)| (path, entry.as_ref().map(Into::into))).collect(),
         intents: header.intents.iter().filter(|_| complete).map(intent).collect(),
     };
     let body = rhizome_block::encode(&frame).expect("a frame has only strings, bytes and integers");
     let mut bytes = Vec::new();
     crate::frame::append(&mut bytes, &body);
     bytes
+}
+
+impl From<&Entry> for IdentifiedEntry {
+    fn from(entry: &Entry) -> Self {
+        let Identity { volume, inode, birth_ns } = entry.identity;
+        let is_known = entry.identity != Identity::UNKNOWN;
+        Self(entry.into(), is_known.then_some((volume, inode, birth_ns)))
+    }
+}
+
+impl From<IdentifiedEntry> for Entry {
+    fn from(IdentifiedEntry(entry, identity): IdentifiedEntry) -> Self {
+        let (volume, inode, birth_ns) = identity.unwrap_or_default();
+        Self { identity: Identity { volume, inode, birth_ns }, ..entry.into() }
+    }
 }
 
 impl From<&Entry> for WireEntry {
@@ -194,6 +219,7 @@ impl From<WireEntry> for Entry {
             version: Summary { id, file, kind, sha256, executable: flags & EXECUTABLE != 0 },
             earlier: earlier.into_iter().map(|id| VersionId(*id)).collect(),
             stamp: Stamp { size, inode, mtime_ns, ctime_ns },
+            identity: Identity::UNKNOWN,
             disk_executable,
             racy: flags & RACY != 0,
             detached: flags & DETACHED != 0,
@@ -209,12 +235,16 @@ mod tests {
     use crate::disk::Found;
     use crate::paged::tests::{Memory, tiny};
 
+    fn maps() -> [crate::paged::PagedMap; 2] {
+        [(); 2].map(|()| tiny(&Memory::default()))
+    }
+
     fn empty() -> Agreed {
-        Agreed::new(FolderId([7; 16]), 40, tiny(&Memory::default()))
+        Agreed::new(FolderId([7; 16]), 40, maps())
     }
 
     fn decode(mut file: &[u8]) -> Option<Agreed> {
-        Agreed::decode(&mut file, tiny(&Memory::default())).unwrap()
+        Agreed::decode(&mut file, maps()).unwrap()
     }
 
     fn path(text: &str) -> RelPath {
@@ -225,11 +255,8 @@ mod tests {
         let (id, file, sha256) = (VersionId([number; 16]), FileId([9; 16]), Digest::of(&[number]));
         let version = Summary { id, file, kind: Kind::File, sha256, executable: true };
         let stamp = Stamp { size: 5, inode: u64::MAX, mtime_ns: -1, ctime_ns: 1 << 60 };
-        Entry::new(
-            version,
-            Found { kind: Kind::File, stamp, executable: None, private: None },
-            true,
-        )
+        let (kind, identity) = (Kind::File, Identity::UNKNOWN);
+        Entry::new(version, Found { kind, stamp, identity, executable: None, private: None }, true)
     }
 
     fn store(agreed: &mut Agreed, file: &mut Vec<u8>) {
@@ -267,14 +294,36 @@ mod tests {
 
     #[test]
     fn version_one_reads_as_it_was_written() {
-        let (agreed, file, _) = sample();
-        let mut read = decode(&rhizome_fixture::check("folder-state-v1.bin", &file)).unwrap();
+        let (agreed, ..) = sample();
+        let mut file = rhizome_fixture::read("folder-state-v1.bin", || unreachable!());
+        let mut read = decode(&file).unwrap();
         assert_eq!(read.header(), agreed.header());
         let entries = read.entries().within(None).map(|(path, _, entry)| (path, entry));
         let detached = Entry { detached: true, unconfirmed: true, ..entry(2) };
         assert!(entries.eq([(path("b/é"), detached), (path("c"), entry(3).after(&entry(1)))]));
         assert_eq!((read.files(), read.bytes()), (1, 5));
         assert!(read.take_write().is_none());
+
+        read.insert(path("f"), directory());
+        store(&mut read, &mut file);
+        assert_eq!(decode(&file).unwrap().entries().len(), 3);
+    }
+
+    fn directory() -> Entry {
+        let version = Summary { kind: Kind::Directory, ..entry(5).version };
+        let identity = Identity { volume: u64::MAX, inode: 2, birth_ns: 1 << 60 };
+        Entry { version, identity, ..entry(5) }
+    }
+
+    #[test]
+    fn version_two_reads_as_it_was_written() {
+        let (mut agreed, mut file, _) = sample();
+        agreed.insert(path("f"), directory());
+        store(&mut agreed, &mut file);
+        let read = decode(&rhizome_fixture::check("folder-state-v2.bin", &file)).unwrap();
+        assert_eq!(read.header(), agreed.header());
+        assert_eq!((read.get("c"), read.get("f")), (agreed.get("c"), Some(directory())));
+        assert_eq!(read.directory(directory().identity), Some(path("f")));
     }
 
     #[test]

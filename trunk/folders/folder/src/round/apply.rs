@@ -5,6 +5,7 @@ use crate::agreed::{Entry, Intent, Step};
 use crate::content::{Failure, LocalFile, download};
 use crate::disk::{Attributes, DiskError, Expected, Found, StageId, Stamp};
 use crate::heads::Summary;
+use crate::identity::Identity;
 use crate::local::{Changed, Force, racy_until_ms};
 use crate::plan::Apply;
 use crate::report::{Pause, Reason};
@@ -49,6 +50,9 @@ impl Round<'_> {
             (Apply::Nothing, _) => drop(self.state.queue.waiting.remove(path)),
             (Apply::Blocked, _) => self.wait(path, None),
             (Apply::Keep, _) if !self.config.saves() => self.wait(path, None),
+            (Apply::Adopt(head), Some(old)) if old.has_replaced(&head) && self.config.saves() => {
+                self.force(path, Force::Save);
+            }
             (Apply::Adopt(head), Some(old)) => {
                 let entry = Entry::new(head, old.found(), old.racy).after(&old);
                 self.agree(path, entry);
@@ -192,7 +196,7 @@ impl Round<'_> {
 
     /// Records a file or directory that this round put on the disk.
     pub(super) fn arrived(&mut self, path: &RelPath, entry: Entry) {
-        self.agree(path, entry);
+        self.agree_written(path, entry);
         let queue = &mut self.state.queue;
         queue.waiting.remove(path);
         queue.ready.extend(queue.sources.remove(path));
@@ -201,7 +205,7 @@ impl Round<'_> {
             self.requests.rescan();
         }
         for intent in self.directory_intents(path.parent()) {
-            self.agree(&intent.path, intent.entry);
+            self.agree_written(&intent.path, intent.entry);
         }
         let trees = &mut self.state.trees;
         for parent in path.ancestors() {
@@ -211,6 +215,17 @@ impl Round<'_> {
                 trees.local.changed.entry(parent).or_insert(created);
             }
         }
+    }
+
+    /// Gives `path` an entry. A directory's identity is read at once: the user may rename or
+    /// replace it before the next scan.
+    fn agree_written(&mut self, path: &RelPath, mut entry: Entry) {
+        if entry.version.is_directory()
+            && let Ok(Some(found)) = self.disk.stat(path)
+        {
+            entry.identity = found.identity;
+        }
+        self.agree(path, entry);
     }
 
     /// Records the intents of `steps`, and of the directories that they and `directories` create.
@@ -299,7 +314,8 @@ impl Round<'_> {
         })?;
         // After a crash, this stamp matches no file, so the file is read again.
         let stamp = Stamp { size, ..Stamp::default() };
-        let found = Found { kind, stamp, executable: Some(executable), private: None };
+        let (identity, executable) = (Identity::UNKNOWN, Some(executable));
+        let found = Found { kind, stamp, identity, executable, private: None };
         let mut entry = Entry::new(head, found, false);
         let old = self.state.trees.agreed.get(path.as_str());
         if let Some(old) = old.filter(|old| version.parents == [old.version.id]) {
@@ -328,6 +344,7 @@ impl Round<'_> {
 const DIRECTORY: Found = Found {
     kind: Kind::Directory,
     stamp: Stamp { size: 0, inode: 0, mtime_ns: 0, ctime_ns: 0 },
+    identity: Identity::UNKNOWN,
     executable: None,
     private: None,
 };

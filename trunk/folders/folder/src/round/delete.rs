@@ -42,6 +42,10 @@ impl Round<'_> {
             return;
         }
         agreed.guard(false).reset();
+        if decision == Decision::Restore {
+            // The files come back into whichever directory has their path now.
+            self.state.claims.clear();
+        }
         for (path, missing) in local.take_missing(None) {
             if decision == Decision::Confirm {
                 let ready_ms = missing.ready_ms.max(self.now_ms + 1);
@@ -65,14 +69,20 @@ impl Round<'_> {
             changed.is_pending()
                 && changed.found.kind != Kind::Directory
                 && trees.agreed.get(path.as_str()).is_none()
+                // A file that replaced a directory waits for these deletions.
+                && below(trees.local.missing(), path).next().is_none()
         });
         let sizes: BTreeSet<_> = new.map(|(_, changed)| changed.found.stamp.size).collect();
+        let found = trees.local.changed.values().filter(|changed| changed.is_pending());
+        let identities = found.map(|changed| changed.found.identity).filter(|it| it.is_unique());
+        let directories: BTreeSet<_> = identities.collect();
         let is_holding = trees.agreed.header().local.is_holding();
         let (mut due, mut pending) = (Vec::new(), 0);
         for (path, missing) in trees.local.missing() {
             let entry = trees.agreed.get(path.as_str()).expect("only agreed paths are missing");
             let is_file = !entry.version.is_directory();
-            let may_be_renamed = is_file && sizes.contains(&entry.stamp.size);
+            let may_be_renamed = is_file && sizes.contains(&entry.stamp.size)
+                || directories.contains(&entry.identity);
             let is_due = missing.ready_ms <= self.now_ms && !may_be_renamed;
             let counts = is_file && !missing.confirmed && (is_holding || !may_be_renamed);
             pending += u64::from(counts && self.version_to_end(path).is_some());

@@ -29,13 +29,12 @@ impl Round<'_> {
         let Trees { agreed, heads, .. } = &self.state.trees;
         let Some(entry) = agreed.get(path.as_str()) else { return false };
         let is_directory = found.kind == Kind::Directory;
-        // A note has no field for its mode.
+        // Notes had no mode up to 0.2.0, so an unchanged one is marked too.
         let is_note = self.config.notes && !is_directory && may_be_note(path, found.stamp.size);
         found.private == Some(true)
-            && (is_directory || found.stamp != entry.stamp)
+            && (is_directory || is_note || found.stamp != entry.stamp)
             && heads.contains(entry.version.id)
             && !heads.is_private(entry.version.id)
-            && !is_note
             && self.config.saves()
             && !self.disk.creates_private()
     }

@@ -1,16 +1,60 @@
 //! Turns local changes into versions.
 
 use super::Round;
-use crate::agreed::{Entry, Intent, Step};
+use crate::agreed::{EARLIER_MAX, Entry, Intent, Step};
 use crate::content::{Failure, LocalFile};
+use crate::disk::Found;
 use crate::heads::Summary;
 use crate::local::{Changed, racy_until_ms, to_ms};
+use crate::order::{Turn, order};
 use crate::plan::{RENAME_CANDIDATES_MAX, Save, Trees};
 use crate::report::{Pause, Reason};
 use crate::scope::{IGNORE_FILE, is_open_database};
 use crate::store::{Change, Lookup, StoreError};
 use crate::tree::ancestors;
 use rhizome_files::{BlobRef, Digest, FileId, Kind, RelPath, UNTIL_MAX, Version, VersionId};
+use std::collections::BTreeSet;
+
+/// The saves of one commit. The trees change only after it.
+#[derive(Default)]
+pub(super) struct Batch {
+    changes: Vec<Change>,
+    intents: Vec<Intent>,
+    /// The paths of the intents.
+    paths: BTreeSet<RelPath>,
+    /// Directories that are as they were scanned, and whose ancestors are too.
+    pub checked: BTreeSet<RelPath>,
+}
+
+impl Batch {
+    pub fn changes_entry(&self, path: &RelPath) -> bool {
+        self.paths.contains(path)
+    }
+
+    pub fn intend(&mut self, intent: Intent) {
+        self.paths.insert(intent.path.clone());
+        self.intents.push(intent);
+    }
+
+    /// Adds a directory's version to `change`, and that to the batch. `old` is its path's entry.
+    pub fn push_directory(
+        &mut self,
+        version: Version,
+        found: Found,
+        old: Option<&Entry>,
+        mut change: Change,
+    ) {
+        let mut entry = Entry::new(Summary::of(&version), found, false);
+        if let Some(old) = old {
+            entry = entry.after(old);
+        }
+        entry.earlier =
+            version.parents.iter().chain(&entry.earlier).take(EARLIER_MAX).copied().collect();
+        self.intend(Intent { path: version.path.clone(), entry, step: Step::Save { from: None } });
+        change.add.insert(0, version);
+        self.changes.push(change);
+    }
+}
 
 impl Round<'_> {
     /// Saves one batch of the changes that are ready.
@@ -20,20 +64,25 @@ impl Round<'_> {
         let awaits_rules = self.awaits_rules();
         let changed = changed.filter(|(path, _)| !awaits_rules || path.as_str() == IGNORE_FILE);
         let ready = changed.filter(|(_, changed)| changed.ready_ms <= self.now_ms);
-        let ready = ready.take(limits.batch_files_max).map(|(path, it)| (path.clone(), it.clone()));
-        let (mut changes, mut intents, mut bytes) = (Vec::new(), Vec::new(), 0_u64);
-        for (path, mut changed) in ready.collect::<Vec<_>>() {
-            if bytes >= limits.batch_bytes_max || self.observer.is_cancelled() {
+        let ready = ready.map(|(path, _)| path);
+        let turns = order(&self.state.trees, ready, limits.batch_files_max, self.now_ms);
+        let (mut batch, mut count, mut bytes) = (Batch::default(), 0, 0_u64);
+        for Turn { path, moved_to, is_tied } in turns {
+            let is_full = count >= limits.batch_files_max || bytes >= limits.batch_bytes_max;
+            if is_full && !is_tied || self.observer.is_cancelled() {
                 break;
             }
-            match self.prepare(&path, &mut changed) {
-                Ok(prepared) => {
-                    bytes = bytes.saturating_add(changed.found.stamp.size);
+            // The next round sees the entry that this batch gives it.
+            if batch.changes_entry(&path) {
+                continue;
+            }
+            let mut changed = self.state.trees.local.changed[&path].clone();
+            let turn = self.check_turn(moved_to.as_ref(), &mut changed);
+            match turn.and_then(|()| self.prepare(&path, &mut changed, &mut batch)) {
+                Ok(()) => {
+                    (count, bytes) = (count + 1, bytes.saturating_add(changed.found.stamp.size));
                     self.state.trees.local.changed.remove(&path);
                     self.state.queue.wake_around(&path);
-                    let (change, intent) = prepared.unzip();
-                    changes.extend(change);
-                    intents.extend(intent);
                     continue;
                 }
                 Err(Failure::Cancelled) => {}
@@ -53,7 +102,7 @@ impl Round<'_> {
         if self.done.conflicts > 0 {
             self.disk.flush()?;
         }
-        self.publish(&changes, intents)?;
+        self.publish(&batch.changes, batch.intents)?;
 
         self.state.trees.finish_joining();
         Ok(())
@@ -67,21 +116,59 @@ impl Round<'_> {
         self.state.advance(self.disk)?;
         self.commit(changes)?;
         for intent in std::mem::take(&mut self.state.trees.agreed.header_mut().intents) {
-            self.agree(&intent.path, intent.entry.clone());
+            if intent.step != Step::End {
+                self.agree(&intent.path, intent.entry.clone());
+            }
             self.state.trees.agreed.fulfil(intent);
             self.done.saved += 1;
         }
         Ok(())
     }
 
-    /// Reads a changed file. Returns its new version, or updates its entry if it needs none.
+    /// Puts off a file while the one that it replaced is unsaved at the path that it `moved_to`.
+    fn check_turn(&self, moved_to: Option<&RelPath>, changed: &mut Changed) -> Result<(), Failure> {
+        let Trees { local, agreed, .. } = &self.state.trees;
+        if let Some((to, moved)) = moved_to.and_then(|to| local.changed.get_key_value(to))
+            && ![changed.found.kind, moved.found.kind].contains(&Kind::Directory)
+            && moved.is_pending()
+            // That one may wait for ever, for deletions that are held.
+            && agreed.entries().below(to).next().is_none()
+        {
+            changed.ready_ms = moved.ready_ms;
+            return Err(Failure::Cancelled);
+        }
+        Ok(())
+    }
+
+    /// Adds the versions of a changed path to the batch, if it needs any.
     fn prepare(
+        &mut self,
+        path: &RelPath,
+        changed: &mut Changed,
+        batch: &mut Batch,
+    ) -> Result<(), Failure> {
+        self.check_readable(path, changed)?;
+        if self.config.saves() {
+            self.check_ancestors(path, batch)?;
+        }
+        let is_directory = changed.found.kind == Kind::Directory;
+        if !(is_directory && self.save_directory(path, changed, batch)?)
+            && let Some((change, intent)) = self.read_change(path, changed)?
+        {
+            batch.changes.push(change);
+            batch.intend(intent);
+        }
+        batch.checked.extend(is_directory.then(|| path.clone()));
+        Ok(())
+    }
+
+    /// Reads a changed file. Returns its new version, or updates its entry if it needs none.
+    fn read_change(
         &mut self,
         path: &RelPath,
         changed: &mut Changed,
     ) -> Result<Option<(Change, Intent)>, Failure> {
         let found = changed.found;
-        self.check_readable(path, changed)?;
         let file = LocalFile::at(path, found);
         let is_directory = found.kind == Kind::Directory;
         let (sha256, mut content) = if is_directory || self.state.trees.may_be_known(path, changed)
@@ -108,7 +195,14 @@ impl Round<'_> {
         }
         let known = match (&plan, old) {
             (Save::Restamp, Some(old)) => {
-                Entry { stamp: found.stamp, disk_executable: found.executable, racy, ..old }
+                let Found { stamp, identity, executable, .. } = found;
+                Entry {
+                    stamp,
+                    identity,
+                    disk_executable: executable,
+                    racy: racy && !is_directory,
+                    ..old
+                }
             }
             (Save::Adopt(head), _) => {
                 self.forget_source(head);
@@ -162,8 +256,7 @@ impl Round<'_> {
             return Err(Failure::Cancelled);
         }
         if changed.found.kind == Kind::Directory {
-            let is_there =
-                matches!(self.disk.stat(path), Ok(Some(it)) if it.kind == Kind::Directory);
+            let is_there = self.is_directory_at(path, changed.found.identity);
             return if is_there { Ok(()) } else { Err(Failure::Changed) };
         }
         // A file that replaced a directory waits for the deletion of the files that were in it.
@@ -227,22 +320,7 @@ impl Round<'_> {
         let old_path = from.as_ref().unwrap_or(path);
         let old = self.state.trees.agreed.get(old_path.as_str());
         let parent = old.as_ref().map(|old| self.state.trees.parent(old_path, old));
-        let mut version = Version {
-            id: self.draw_version_id(),
-            file: FileId(self.ids.draw()),
-            parents: Vec::new(),
-            path: path.clone(),
-            kind: found.kind,
-            content,
-            size: if found.kind == Kind::Directory { 0 } else { found.stamp.size },
-            sha256,
-            mtime_ms: found.stamp.mtime_ns.div_euclid(1_000_000),
-            executable: found.kind == Kind::File && found.executable == Some(true),
-            private: false,
-            device: self.config.device.clone(),
-            from_ms: self.now_ms,
-            until_ms: UNTIL_MAX,
-        };
+        let mut version = Version { content, ..self.first_version(path, found, sha256) };
         let mut end: Vec<_> = parent.iter().map(|parent| parent.id).collect();
         let old = old.filter(|_| *plan != Save::Create);
         if let (Some(old), Some(parent)) = (&old, parent) {
@@ -270,6 +348,31 @@ impl Round<'_> {
         }
         let intent = Intent { path: path.clone(), entry, step: Step::Save { from } };
         Ok((Change { add: vec![version], end }, intent))
+    }
+
+    /// The first version of a new file, without its contents.
+    pub(super) fn first_version(
+        &mut self,
+        path: &RelPath,
+        found: Found,
+        sha256: Digest,
+    ) -> Version {
+        Version {
+            id: self.draw_version_id(),
+            file: FileId(self.ids.draw()),
+            parents: Vec::new(),
+            path: path.clone(),
+            kind: found.kind,
+            content: None,
+            size: if found.kind == Kind::Directory { 0 } else { found.stamp.size },
+            sha256,
+            mtime_ms: found.stamp.mtime_ns.div_euclid(1_000_000),
+            executable: found.kind == Kind::File && found.executable == Some(true),
+            private: false,
+            device: self.config.device.clone(),
+            from_ms: self.now_ms,
+            until_ms: UNTIL_MAX,
+        }
     }
 
     /// If `parent` has vanished, its newest ancestor that was on this disk and has not.

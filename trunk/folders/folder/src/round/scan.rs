@@ -1,11 +1,13 @@
 //! Scans the disk, and records how it differs from the agreed tree.
 
 use super::Round;
+use super::directories::Suspects;
 use crate::agreed::Agreed;
 use crate::agreed::entries::EntrySet;
 use crate::config::Config;
 use crate::disk::{Disk, DiskError, Found, Scanned};
 use crate::local::{Changed, Force, Missing};
+use crate::notes::is_note_path;
 use crate::plan::Trees;
 use crate::report::{Observer, Pause, Progress, Reason};
 use crate::scope::{database_of, is_journal};
@@ -25,7 +27,8 @@ pub(crate) struct Listing {
     pub unnamed: BTreeMap<String, Reason>,
     /// The files that only the selection leaves out, and that do not resemble their entries.
     pub unselected: Vec<(RelPath, Found)>,
-    /// The agreed directories that are private. No stamp shows a change of their mode.
+    /// The agreed directories and notes that are private. No stamp shows a change of a directory's
+    /// mode, and notes of 0.2.0 were saved without theirs.
     private: Vec<(RelPath, Found)>,
 }
 
@@ -80,7 +83,9 @@ impl Listing {
                     entry.iter().for_each(|(id, _)| self.present.insert(*id));
                     if !entry.is_some_and(|(_, entry)| entry.matches(&found)) {
                         self.changed.insert(path, found);
-                    } else if found.kind == Kind::Directory && found.private == Some(true) {
+                    } else if found.private == Some(true)
+                        && (found.kind == Kind::Directory || config.notes && is_note_path(&path))
+                    {
                         self.private.push((path, found));
                     }
                 }
@@ -101,9 +106,17 @@ impl Listing {
 impl Round<'_> {
     /// Runs the scans that are requested or due. One that is cancelled stays requested.
     pub(super) fn scan(&mut self) -> Result<(), Pause> {
+        let mut suspects = Suspects::default();
+        self.scan_requested(&mut suspects)?;
+        // A file that is missing from one scan may be in another.
+        self.renew_suspects(&suspects);
+        Ok(())
+    }
+
+    fn scan_requested(&mut self, suspects: &mut Suspects) -> Result<(), Pause> {
         if self.requests.everything || self.full_scan_ms() <= self.now_ms {
             self.requests.everything = true;
-            if !self.scan_root(None)? {
+            if !self.scan_root(None, suspects)? {
                 return Ok(());
             }
             self.requests.everything = false;
@@ -122,7 +135,7 @@ impl Round<'_> {
                 self.requests.touch(path, false);
                 return Ok(());
             };
-            if !self.scan_root(Some(&root))? {
+            if !self.scan_root(Some(&root), suspects)? {
                 self.requests.touch(path, false);
                 return Ok(());
             }
@@ -156,7 +169,11 @@ impl Round<'_> {
     }
 
     /// Returns whether the scan finished.
-    fn scan_root(&mut self, root: Option<&RelPath>) -> Result<bool, Pause> {
+    fn scan_root(
+        &mut self,
+        root: Option<&RelPath>,
+        suspects: &mut Suspects,
+    ) -> Result<bool, Pause> {
         let agreed = &self.state.trees.agreed;
         let listing = Listing::scan(root, self.config, agreed, self.disk, self.observer)?;
         let Some(listing) = listing else { return Ok(false) };
@@ -173,7 +190,7 @@ impl Round<'_> {
         local.unnamed.retain(|name, _| !name.starts_with(&prefix));
         local.unnamed.extend(unnamed);
 
-        self.record_missing(root, &present);
+        self.record_missing(root, &present, suspects);
         self.record_changed(root, changed);
         self.queue_differences(root);
         Ok(true)
@@ -196,10 +213,16 @@ impl Round<'_> {
         self.state.queue.ready.extend(paths);
     }
 
-    fn record_missing(&mut self, root: Option<&RelPath>, present: &EntrySet) {
+    fn record_missing(
+        &mut self,
+        root: Option<&RelPath>,
+        present: &EntrySet,
+        suspects: &mut Suspects,
+    ) {
         let Trees { local, agreed, .. } = &mut self.state.trees;
         let before = local.take_missing(root);
         let (mut toggled, mut forgotten) = (Vec::new(), Vec::new());
+        let Suspects { shrunk, back } = suspects;
         for (path, id, entry) in agreed.entries().within(root) {
             let (path, kind) = (&path, entry.version.kind);
             if let Some((_, reason)) = covering(&local.opaque, path) {
@@ -208,6 +231,7 @@ impl Round<'_> {
                 );
             } else if present.contains(id) {
                 toggled.extend(entry.detached.then(|| (path.clone(), false)));
+                back.extend(before.get(path).filter(|it| it.is_directory).map(|_| path.clone()));
                 if entry.racy {
                     local.rechecks.entry(path.clone()).or_insert(self.now_ms);
                 }
@@ -222,6 +246,9 @@ impl Round<'_> {
                 let new =
                     Missing { sha256, is_directory, ready_ms, confirmed: false, searched: false };
                 local.insert_missing(path.clone(), before.get(path).copied().unwrap_or(new));
+                if !is_directory && !before.contains_key(path) {
+                    shrunk.extend(path.ancestors());
+                }
             }
         }
         toggled.iter().for_each(|(path, detached)| agreed.set_detached(path, *detached));

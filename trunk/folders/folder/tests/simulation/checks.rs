@@ -2,9 +2,11 @@
 
 use crate::network::HOST;
 use crate::oracle::show;
+use crate::plan::Fault;
 use crate::volume::{Bytes, Files};
 use crate::world::{NAMES, World};
-use rhizome_files::{Digest, Kind, RelPath};
+use rhizome_files::{Digest, FileId, Kind, RelPath};
+use rhizome_folder::Identity;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Clone, Copy, Debug, Eq, PartialEq)]
@@ -20,6 +22,8 @@ pub enum Invariant {
     /// If users take turns, the engine changes nothing on the disk in use. So there is no conflict
     /// copy, no echo, and no deleted file comes back.
     NoConflictWithoutConcurrency,
+    /// If users take turns, no directory on the disk in use gets the file id of another.
+    IdsStayWithDirectories,
     /// A settled system writes nothing, even after restarts and rescans.
     Quiet,
     /// The engine does not panic, and keeps to the contracts of the disk and the store.
@@ -84,6 +88,28 @@ impl World {
         {
             let detail = format!("as the user left it / now on {}:{paths}", NAMES[*writer]);
             Invariant::NoConflictWithoutConcurrency.fail(detail);
+        }
+    }
+
+    /// The directory that each file id stands for on the disk in use, once it has settled.
+    pub fn directories(&self) -> BTreeMap<FileId, Identity> {
+        let Some((writer, _)) = self.turn else { return BTreeMap::new() };
+        let files = self.files(writer);
+        let identity = |path| Some(files.nodes.get(path)?.found(files.format).identity);
+        let current = self.network.replicas[HOST].current();
+        current.filter_map(|version| Some((version.file, identity(&version.path)?))).collect()
+    }
+
+    /// Compares [`Self::directories`] with those at the start of the turn.
+    pub fn check_directories(&self, before: &BTreeMap<FileId, Identity>) {
+        // A join knows directories only by their paths.
+        if [Fault::LostState, Fault::RestoredDisk].iter().any(|it| self.plan.faults.contains(it)) {
+            return;
+        }
+        for (file, identity) in self.directories() {
+            if before.get(&file).is_some_and(|before| *before != identity) {
+                Invariant::IdsStayWithDirectories.fail(format!("{file} is now {identity:?}"));
+            }
         }
     }
 

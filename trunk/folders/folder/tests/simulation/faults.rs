@@ -94,6 +94,9 @@ impl World {
         self.unsaved(index).into_iter().for_each(|line| self.oracle.destroyed(line));
         let mut files = self.devices[index].disk_backup.clone();
         let is_copy = self.rng.one_in(2);
+        if is_copy {
+            files.format.volume = self.fresh_number();
+        }
         for node in files.nodes.values_mut().filter(|_| is_copy) {
             (node.inode, node.ctime_ms) = (self.fresh_number(), self.clock_ms(index) as i64);
         }

@@ -27,7 +27,7 @@ use std::ops::Range;
 
 /// Seeds that have found bugs, beyond the default range.
 const REGRESSIONS: &[u64] =
-    &[81, 121, 151, 156, 166, 172, 197, 204, 217, 246, 1536, 1994, 2872, 3818, 4428, 6122];
+    &[81, 121, 151, 156, 166, 172, 182, 197, 204, 217, 246, 1536, 1994, 2872, 3818, 4428, 6122];
 
 fn is_long() -> bool {
     std::env::var_os("RHIZOME_LONG").is_some()

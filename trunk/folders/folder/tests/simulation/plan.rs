@@ -90,7 +90,7 @@ impl Plan {
                 faults.remove(&Fault::Expiry);
             }
         }
-        let last = Format { folds_case: rng.one_in(2), coarse: rng.one_in(3), hides_writes: false };
+        let last = Format { folds_case: rng.one_in(2), coarse: rng.one_in(3), ..Format::default() };
         // Shorter periods need fewer idle rounds.
         let mut limits = Limits {
             scan_ms: 300_000,

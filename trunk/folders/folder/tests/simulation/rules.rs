@@ -2,6 +2,7 @@
 
 mod behind;
 mod deletions;
+mod directories;
 mod expired;
 mod files;
 mod growth;

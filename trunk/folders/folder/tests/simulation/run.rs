@@ -8,6 +8,7 @@ use crate::world::{Crash, Event, FOLDER, Handle, NAMES, World, trace};
 use rhizome_files::RelPath;
 use rhizome_folder::{Config, Decision, Engine, Report};
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 
 /// If users take turns, the steps of one turn.
@@ -61,7 +62,7 @@ impl Run<'_> {
         self.world.borrow_mut().act(0, |user| {
             Some((0..4).filter_map(|_| user.create()).collect::<Vec<_>>().join(", "))
         });
-        let mut turn = None;
+        let (mut turn, mut directories) = (None, BTreeMap::new());
         // Some concurrent runs start with devices that have not joined yet.
         if !self.plan.seed.is_multiple_of(4) {
             self.settle();
@@ -69,9 +70,11 @@ impl Run<'_> {
         for &step in &self.plan.steps {
             if self.plan.takes_turns && turn.replace(step / TURN_STEPS) != Some(step / TURN_STEPS) {
                 self.finish();
+                self.world.borrow().check_directories(&directories);
                 let writer = Rng::new(!self.plan.seed, step / TURN_STEPS).below(HOST);
                 let mut world = self.world.borrow_mut();
                 world.turn = Some((writer, listing(world.files(writer))));
+                directories = world.directories();
                 trace!(world, writer, "TURN");
             }
             let passed = self.world.borrow().crash_points;
@@ -79,6 +82,7 @@ impl Run<'_> {
             self.crash_points.extend(passed + 1..=self.world.borrow().crash_points);
         }
         self.finish();
+        self.world.borrow().check_directories(&directories);
         self.check_quiet();
     }
 

@@ -15,7 +15,7 @@ const NAMES: [&str; 7] = ["a", "b", "c", "d", "e.txt", "A", "D"];
 type Action = fn(&mut User<'_>) -> Option<String>;
 
 /// Each action, and how often it is chosen.
-const ACTIONS: [(usize, Action); 12] = [
+const ACTIONS: [(usize, Action); 13] = [
     (12, |user| user.edit()),
     (5, |user| user.create()),
     (4, |user| user.rename()),
@@ -23,6 +23,7 @@ const ACTIONS: [(usize, Action); 12] = [
     (1, |user| user.swap_kind()),
     (1, |user| user.swap_names()),
     (1, |user| user.make_directory()),
+    (1, |user| user.reuse_directory_name()),
     (1, |user| user.copy()),
     (1, |user| user.copy_from_other_device()),
     (1, |user| user.revert()),
@@ -215,6 +216,16 @@ impl User<'_> {
         let path = self.free_path()?;
         self.link(&path, directory(self.now_ms), false);
         Some(format!("creates the directory {path:?}"))
+    }
+
+    /// Moves or deletes a directory, and creates another with its name.
+    fn reuse_directory_name(&mut self) -> Option<String> {
+        let (path, _) = self.existing(|node| node.kind == Kind::Directory)?;
+        let to = self.free_path().filter(|to| !to.starts_with(&path));
+        let text = to.and_then(|to| self.move_to(&path, &to));
+        self.unlink(&path);
+        self.link(&path, directory(self.now_ms), false);
+        Some(format!("{} and creates {path:?} again", text.as_deref().unwrap_or("deletes")))
     }
 
     fn copy(&mut self) -> Option<String> {

@@ -2,7 +2,7 @@
 
 use crate::rng::Rng;
 use rhizome_files::{Kind, RelPath};
-use rhizome_folder::{DiskError, DisplacedId, Expected, Found, Marker, StageId, Stamp};
+use rhizome_folder::{DiskError, DisplacedId, Expected, Found, Identity, Marker, StageId, Stamp};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
@@ -13,10 +13,12 @@ pub type Bytes = Rc<[u8]>;
 pub struct Format {
     /// Names that differ only in case collide.
     pub folds_case: bool,
-    /// As on FAT: timestamps of two seconds, no ctime and no executable bit.
+    /// As on FAT: timestamps of two seconds, no ctime, executable bit or directory identity.
     pub coarse: bool,
     /// As on Windows: a write may leave the modification time as it was.
     pub hides_writes: bool,
+    /// Which copy of the folder this is. Each has other inodes.
+    pub volume: u64,
 }
 
 impl Format {
@@ -57,7 +59,11 @@ impl Node {
             ctime_ns: format.time_ns(if format.coarse { self.mtime_ms } else { self.ctime_ms }),
         };
         let executable = (!format.coarse).then_some(self.executable);
-        Found { kind: self.kind, stamp, executable, private: None }
+        let identity = match self.kind == Kind::Directory && !format.coarse {
+            true => Identity { volume: format.volume, inode: self.inode, birth_ns: stamp.mtime_ns },
+            false => Identity::UNKNOWN,
+        };
+        Found { kind: self.kind, stamp, identity, executable, private: None }
     }
 }
 
@@ -82,6 +88,8 @@ pub struct Files {
     pub nodes: BTreeMap<RelPath, Node>,
     pub staged: BTreeMap<StageId, Node>,
     pub displaced: BTreeMap<DisplacedId, (RelPath, Expected, Node)>,
+    /// The last inode number of a directory.
+    pub directories: u64,
 }
 
 impl Files {
@@ -128,10 +136,12 @@ impl Files {
 
     /// Links `node` at `path`, creating missing ancestors.
     pub fn link(&mut self, path: &RelPath, node: Node, now_ms: i64) {
-        for ancestor in path.ancestors() {
-            self.nodes.entry(ancestor).or_insert_with(|| directory(now_ms));
+        if let Some(parent) = path.parent().filter(|parent| !self.nodes.contains_key(parent)) {
+            self.link(&parent, directory(now_ms), now_ms);
         }
-        self.nodes.insert(path.clone(), Node { ctime_ms: now_ms, ..node });
+        self.directories += u64::from(node.inode == 0);
+        let inode = if node.inode == 0 { self.directories } else { node.inode };
+        self.nodes.insert(path.clone(), Node { inode, ctime_ms: now_ms, ..node });
     }
 
     /// Unlinks the file at `path` if it has the stamp `expected`.
@@ -189,6 +199,7 @@ impl Files {
     }
 }
 
+/// A directory, which gets its inode when it is linked.
 pub fn directory(now_ms: i64) -> Node {
     Node::new(Kind::Directory, b"", 0, now_ms)
 }
