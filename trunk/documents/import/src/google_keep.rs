@@ -11,7 +11,7 @@ use crate::import::{Draft, Former, Origin};
 use crate::item::{ItemError, LossKind};
 use crate::json::{lenient, value_length};
 use crate::library::Reference;
-use crate::markdown::plain;
+use crate::markdown::{append_tasks, plain};
 use crate::media::stated_media_type;
 use crate::names::{cut, field_name};
 use crate::path::{file_name, stem};
@@ -21,6 +21,9 @@ use crate::text::decode;
 /// Longest note that is read. Keep allows some 20,000 letters; JSON of 2 MiB still parses into
 /// less than 200 MB whatever it contains.
 pub const KEEP_BYTES_MAX: u64 = 2 << 20;
+
+/// The field of an entry of `items` that the note's body has as a task. Only the body is edited.
+pub const ITEM_IN_BODY: &str = "inBody";
 
 /// How many attachments of one note are taken; Keep itself allows fewer than 100.
 const ATTACHMENTS_MAX: usize = 1_000;
@@ -96,14 +99,26 @@ pub(crate) fn read(origin: &mut Origin<'_>, path: &str) -> Result<Option<Draft>,
     draft.texts("links", urls);
     attach(origin, path, &mut json, &mut draft);
     keep_rest(json, &mut draft);
-    // A body is Markdown. Earlier releases stored the text unescaped.
-    let markdown = plain::escaped(&body);
+    draft.is_deleted = draft.fields.get("trashed") == Some(&Field::Bool(true));
+    as_markdown(&body, &mut draft);
+    Ok(Some(draft))
+}
+
+/// Escapes the text, and appends the checklist as tasks. Earlier releases did neither.
+fn as_markdown(body: &str, draft: &mut Draft) {
+    let (mut markdown, items) = (plain::escaped(body), draft.fields.get("items"));
+    append_tasks(&mut markdown, items.map_or(&[], Field::items));
     if markdown != body {
         let hash = content_hash(&draft.collection, &draft.fields);
         draft.former = Some(Box::new(Former { name: None, hash }));
         draft.text("body", markdown);
     }
-    Ok(Some(draft))
+    let Some(Field::List(items)) = draft.fields.get_mut("items") else { return };
+    for item in items {
+        if let Field::Map(entry) = item {
+            entry.insert(ITEM_IN_BODY.to_owned(), Field::Bool(true));
+        }
+    }
 }
 
 /// Whether Keep's HTML says more than the plain text. Keep writes styles for plain text too.

@@ -122,6 +122,9 @@ pub enum SkipReason {
     /// JSON that is no Keep note.
     #[error("not a Keep note")]
     NotKeep,
+    /// A note that the user deleted in Keep.
+    #[error("in Keep's trash")]
+    Trashed,
     /// Somebody changed the document here, and the item changed, too.
     #[error("edited in Rhizome since the last import; delete the document to import it again")]
     Edited,

@@ -74,7 +74,7 @@ pub use csv_table::{CELL_BYTES_MAX, COLUMNS_MAX, CSV_BYTES_MAX, TableWriter, spl
 pub use detect::detect;
 pub use earlier::{Columns, Earlier, Place, body_hash};
 pub use field::{AttachmentId, ContentHash, FIELD_DEPTH_MAX, Field, Fields, content_hash};
-pub use google_keep::KEEP_BYTES_MAX;
+pub use google_keep::{ITEM_IN_BODY, KEEP_BYTES_MAX};
 pub use import::{Import, OpenError};
 pub use importer::Importer;
 pub use item::{

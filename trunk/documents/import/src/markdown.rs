@@ -23,7 +23,7 @@ use crate::text::decode;
 use crate::time;
 
 pub use vault::{Embeds, VaultFiles, note_fields};
-pub(crate) use write::{link_target, with_front_matter};
+pub(crate) use write::{append_tasks, link_target, with_front_matter};
 pub use write::{note_name, note_path, note_text};
 
 use front_matter::Split;

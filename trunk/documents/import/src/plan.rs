@@ -181,6 +181,9 @@ impl Survey {
                         plan.surplus.push(key(item.format, &name).document_id());
                         recognised += 1;
                     }
+                    if was_imported_from_trash(&item, &planned, earlier) {
+                        plan.surplus.push(planned.key.document_id());
+                    }
                     plan.taste(&planned, &item);
                     plan.note_color(&planned, &item);
                 }
@@ -269,6 +272,13 @@ impl<'a> Context<'a> {
     }
 }
 
+/// Whether an earlier release made an ordinary note of this very item from Keep's trash.
+fn was_imported_from_trash(item: &Item, planned: &PlannedItem, earlier: &Earlier) -> bool {
+    let known = earlier.items.get(&planned.key.original_id);
+    planned.action == Action::Skip(SkipReason::Trashed)
+        && known.is_some_and(|it| item.hashes().any(|own| own == it.content_hash))
+}
+
 /// What happens to an item that is called `name`.
 fn judge(
     item: &Item,
@@ -276,6 +286,9 @@ fn judge(
     Context { earlier, existing, series, by_encoding, .. }: &Context<'_>,
     edited: impl FnOnce() -> bool,
 ) -> Action {
+    if item.is_deleted && item.format == Importer::Keep {
+        return Action::Skip(SkipReason::Trashed);
+    }
     if item.is_deleted {
         // An earlier release imported such copies, and those documents get marked.
         if earlier.items.get(name).is_none_or(|it| !item.hashes().any(|own| own == it.content_hash))

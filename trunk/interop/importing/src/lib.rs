@@ -352,11 +352,13 @@ fn other_kind(import: &mut Import<'_>, plan: &Plan) -> Option<ImportKind> {
     let Totals { new, update, same, .. } = plan.totals;
     let is_known = |item: &PlannedItem| {
         use rhizome_import::SkipReason::{
-            Edited, Exists, Older, Partial, Poorer, UnappliedCancellation,
+            Edited, Exists, Older, Partial, Poorer, Trashed, UnappliedCancellation,
         };
         matches!(
             item.action,
-            Action::Skip(Edited | Exists | Older | Partial | Poorer | UnappliedCancellation)
+            Action::Skip(
+                Edited | Exists | Older | Partial | Poorer | Trashed | UnappliedCancellation
+            )
         )
     };
     if new + update + same > 0 || plan.items.iter().any(is_known) {

@@ -6,7 +6,8 @@ use expect_test::{Expect, expect};
 use proptest::prelude::*;
 
 use crate::fold::fold;
-use crate::{Action, Earlier, Import, Importer, MemorySource, Options, Source};
+use crate::survey::What;
+use crate::{Action, Earlier, Import, Importer, Known, MemorySource, Options, Source};
 
 /// Plans `source`, reads every item that would be written, and lists all of it.
 fn outcome(source: &dyn Source) -> String {
@@ -63,10 +64,10 @@ fn a_note_with_everything_loses_nothing() {
               archived: false
               attachments: [{"bytes":1,"content":{"$attachment":"dcpuaa2l46qzt4p2tciw"},
             » "mediaType":"image/jpeg","name":"p.jpg","target":"p.jpg"}]
-              body: ""
+              body: "- [x] milk\n"
               color: "teal"
               createdAt: {"$time":1000000}
-              items: [{"checked":true,"text":"milk"}]
+              items: [{"checked":true,"inBody":true,"text":"milk"}]
               links: ["https://example.org"]
               modifiedAt: {"$time":2000000}
               pinned: true
@@ -79,6 +80,33 @@ fn a_note_with_everything_loses_nothing() {
               ! attachment not found: q.png
         "#]],
     );
+}
+
+#[test]
+fn importing_again_adds_the_tasks_and_removes_notes_from_the_trash() {
+    let list = r#"{"createdTimestampUsec": 1, "listContent": [{"text": "milk"}]}"#;
+    let trashed = r#"{"createdTimestampUsec": 2, "textContent": "2*3", "isTrashed": true}"#;
+    let source = MemorySource::new().with("a.json", list).with("b.json", trashed);
+    assert!(outcome(&source).ends_with("b.json (2): skip, in Keep's trash\n"));
+
+    let mut import = Import::open(&source, Importer::Keep, Options::default()).unwrap();
+    let mut survey = || import.survey(&mut |_| ControlFlow::Continue(())).unwrap();
+    let mut earlier = Earlier::default();
+    for found in survey().found {
+        let What::Item(item) = found.what else { panic!("both files are notes") };
+        let known = Known {
+            content_hash: item.formers[0].hash,
+            batch: "earlier".to_owned(),
+            since_ms: None,
+            attachments: 0,
+            outdated: Vec::new(),
+            encoding: None,
+        };
+        earlier.items.insert(item.name.clone(), known);
+    }
+    let plan = survey().plan("", &earlier, &mut |_| false);
+    assert_eq!(plan.items[0].action, Action::Update);
+    assert_eq!(plan.surplus(), [plan.items[1].key.document_id()]);
 }
 
 #[test]

@@ -5,6 +5,7 @@ use rhizome_files::safe_path;
 use serde_yaml_ng::{Mapping, Value};
 
 use crate::field::{Field, Fields};
+use crate::google_keep::ITEM_IN_BODY;
 use crate::markdown::EXTENSIONS;
 use crate::media::is_attachment;
 use crate::names::disk_name;
@@ -63,13 +64,22 @@ pub fn note_text(fields: &Fields, files: &[String]) -> String {
         Some(Field::List(items)) => items.as_slice(),
         _ => &[],
     };
-    for (at, item) in items.iter().enumerate() {
+    let is_in_body = |item: &Field| matches!(item, Field::Map(it) if it.contains_key(ITEM_IN_BODY));
+    for (at, item) in items.iter().filter(|item| !is_in_body(item)).enumerate() {
         add(&task(item), at == 0);
     }
     for (at, file) in files.iter().filter(|file| !is_inline(fields, file)).enumerate() {
         add(&embed(file), at == 0);
     }
     out
+}
+
+/// Appends a checklist to a body, as a paragraph of its own.
+pub(crate) fn append_tasks(body: &mut String, items: &[Field]) {
+    if !body.is_empty() && !items.is_empty() {
+        body.push_str(if body.ends_with('\n') { "\n" } else { "\n\n" });
+    }
+    body.extend(items.iter().map(|item| task(item) + "\n"));
 }
 
 /// Whether `file` was attached through a link in the text. The text still has that link, or the
