@@ -6,6 +6,7 @@ mod history;
 mod lifecycle;
 pub(super) mod locate;
 mod mode;
+mod notes;
 pub(super) mod sources;
 pub(super) mod time;
 mod unrelated;
@@ -80,6 +81,8 @@ pub(crate) enum FolderCommand {
         /// Name or id of the deleted folder.
         folder: String,
     },
+    /// Turn a vault on or off, or move notes into or out of it.
+    Notes(notes::NotesArgs),
     /// Sync only some paths of a folder with this disk.
     Only {
         #[command(flatten)]
@@ -149,7 +152,7 @@ pub(crate) struct AddArgs {
     /// Folder name, the same on all devices [default: the directory's name].
     #[arg(long)]
     name: Option<String>,
-    /// Sync its Markdown files with your notes.
+    /// Make its Markdown files notes; your other notes stay out of it.
     #[arg(long)]
     notes: bool,
     /// Sync only this path, relative to the folder; can be repeated.
@@ -196,6 +199,7 @@ impl FolderCommand {
             Self::Rename { .. } => api::FolderRename::NAME,
             Self::Delete(args) => args.method(),
             Self::Undelete { .. } => api::FolderUndelete::NAME,
+            Self::Notes(_) => api::FolderNotes::NAME,
             Self::Only { .. } => api::FolderOnly::NAME,
             Self::Cache { .. } => api::FolderCache::NAME,
             Self::History { .. } => api::FilesHistory::NAME,
@@ -234,6 +238,7 @@ pub(super) async fn perform(command: FolderCommand, context: &Context) -> Result
         C::Rename { named, name } => lifecycle::rename(&named.folder, name, context).await?,
         C::Delete(args) => return lifecycle::delete(args, context).await,
         C::Undelete { folder } => lifecycle::undelete(folder, context).await?,
+        C::Notes(args) => notes::perform(args, context).await?,
         C::Only { named, paths, all: _, force } => {
             let at = Location::of_folder(&named.folder, context).await?;
             let paths = locate::selection(&paths, at.folder.dir.as_deref().map(Path::new))?;

@@ -5,10 +5,8 @@ import { Notice } from '../components/blocks.tsx';
 import { Button } from '../components/controls.tsx';
 import { useLoad } from '../hooks/load.ts';
 import { usePod } from '../hooks/pod.ts';
-import { vaultIn } from '../notes/vault.ts';
 import { Check } from '../records/editor.tsx';
 import { confirmAction } from '../share/confirm.tsx';
-import type { Backend } from '../types.js';
 import { href } from '../ui/route.js';
 import type { Folder } from './folder.ts';
 import { useSyncStatus } from './sync-status.tsx';
@@ -30,41 +28,61 @@ export function useNotesChoice(dir: string, folder?: Folder) {
 }
 
 export function NotesChoice({ notes, setNotes, isVault }: ReturnType<typeof useNotesChoice>) {
-  const { backend } = usePod();
   return (
     <>
       <Check label={LABEL} value={notes} set={setNotes} />
       {isVault && <small>This folder is a vault of notes.</small>}
-      {notes && <Consequences backend={backend} />}
+      {notes && <Consequences />}
     </>
   );
 }
 
-function Consequences({ backend }: { backend: Backend }) {
-  const { value } = useLoad(() => backend.call('files.folders', {}), []);
-  if (!value) return null;
-  return (
-    <small>
-      {value.folders.some(({ notes }) => notes)
-        ? 'Each folder keeps its own notes. '
-        : 'Notes that you write in Rhizome become files in it too. '}
-      You cannot turn this off later.
-    </small>
-  );
-}
+const Consequences = () => (
+  <small>Each folder keeps its own notes. Your other notes stay out of it.</small>
+);
 
 export function NotesSetting({ folder, path }: { folder: Folder; path: string }) {
-  if (folder.notes) return <NotesLink folder={folder} />;
+  if (folder.notes) {
+    return (
+      <>
+        <NotesLink folder={folder} />
+        {!path && folder.place.writable && <HideFromNotes folder={folder} />}
+      </>
+    );
+  }
   return !path && folder.place.writable ? <ShowInNotes folder={folder} /> : null;
 }
 
 function NotesLink({ folder }: { folder: Folder }) {
-  const { value: vault } = useLoad(() => vaultIn(folder), []);
   return (
     <Notice tone="plain">
       The notes in this folder are under{' '}
-      <a href={href('notes', vault ? { folder: '', vault } : {})}>Notes</a>.
+      <a href={href('notes', { folder: '', vault: folder.id })}>Notes</a>.
     </Notice>
+  );
+}
+
+function HideFromNotes({ folder }: { folder: Folder }) {
+  const context = usePod();
+  const dir = useSyncStatus().statusOf(folder)?.dir;
+  if (!dir) return null;
+  const title = `Stop showing ${folder.name} in Notes?`;
+  const body = (
+    <p>
+      Its notes become ordinary files, on all devices. They stay in {dir}, and appear under Files.
+      Sharing of single notes stops.
+    </p>
+  );
+  const ask = () =>
+    confirmAction(context, { title, submit: 'Stop showing', body }, () =>
+      context.backend.call('folder.notes', { folder: dir, enabled: false }),
+    );
+  return (
+    <div class="actions">
+      <Button kind="quiet" onClick={ask}>
+        Stop showing in Notes
+      </Button>
+    </div>
   );
 }
 
@@ -77,7 +95,7 @@ function ShowInNotes({ folder }: { folder: Folder }) {
   const body = (
     <>
       <p>Its Markdown files stay in {dir}, and you can edit them under Notes on all devices.</p>
-      <Consequences backend={folder.backend} />
+      <Consequences />
     </>
   );
   const ask = () =>

@@ -403,6 +403,27 @@ pub struct KeepRequest {
     pub days: u32,
 }
 
+/// Turns a vault on or off for all devices, and moves notes into or out of it.
+#[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
+#[schemars(rename = "FolderNotesRequest")]
+pub struct NotesRequest {
+    /// The folder.
+    pub folder: String,
+    /// `false` turns its notes into ordinary files, and `true` its Markdown files into notes. This
+    /// device must sync the folder.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub enabled: Option<bool>,
+    /// The ids or document paths of notes to move into the vault.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub add: Vec<String>,
+    /// Also move in every note that is in no vault.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub add_all: bool,
+    /// The notes to take out. They stay notes, and their files go to the folder's trash.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub remove: Vec<String>,
+}
+
 /// Changes a folder's name on all devices. Its id and its directories stay.
 #[derive(Clone, Debug, Default, Deserialize, Eq, JsonSchema, PartialEq, Serialize)]
 #[schemars(rename = "FolderRenameRequest")]

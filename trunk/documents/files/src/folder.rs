@@ -33,8 +33,10 @@ pub struct Folder {
     pub name: FolderName,
     /// Whether its Markdown files are the documents of `notes`.
     pub notes: bool,
-    /// Whether it holds only the notes that name it, because another folder was a vault first.
+    /// Whether it holds only the notes that name it. The first vault of 0.2.0 and earlier does not.
     pub separate_notes: bool,
+    /// How often `notes` was turned off or on again. It only grows, and is odd while it is off.
+    pub notes_toggles: u32,
     /// The retention that the user chose, if any. See [`KEEP_DAYS_DEFAULT`].
     pub keep_days: Option<u32>,
     /// How often it was deleted or undeleted. It only grows, and is odd while it is deleted.
@@ -86,6 +88,7 @@ impl Folder {
             name,
             notes: false,
             separate_notes: false,
+            notes_toggles: 0,
             keep_days: None,
             deletions: 0,
             purged: false,
@@ -98,13 +101,30 @@ impl Folder {
         FolderId::of(&self.origin)
     }
 
-    /// The notes that it holds, if it is a vault.
+    /// How it names the notes that it makes from files, if it is a vault or was one.
     #[must_use]
     pub fn note_scope(&self) -> Option<NoteScope> {
-        self.notes.then(|| match self.separate_notes {
+        (self.notes || self.is_former_vault()).then(|| match self.separate_notes {
             true => NoteScope::Separate(self.id()),
             false => NoteScope::Main,
         })
+    }
+
+    /// Whether the document of `notes` with this id and these fields was put into this folder. A
+    /// former vault holds a note until a pod has turned it into a file.
+    #[must_use]
+    pub fn holds_note(&self, id: &str, fields: &Fields) -> bool {
+        self.note_scope().is_some_and(|own| match NoteScope::of_note(id, fields) {
+            Some(NoteScope::Separate(folder)) => folder == self.id(),
+            Some(NoteScope::Main) => own == NoteScope::Main,
+            None => false,
+        })
+    }
+
+    /// Whether it was a vault until the user turned that off.
+    #[must_use]
+    pub const fn is_former_vault(&self) -> bool {
+        self.notes_toggles % 2 == 1
     }
 
     /// Whether it is deleted, permanently or not.
@@ -120,6 +140,9 @@ impl Folder {
         if self.name != self.origin {
             fields.insert("label".to_owned(), self.name.as_str().into());
         }
+        if self.notes_toggles > 0 {
+            fields.insert("notes_toggles".to_owned(), Value::Int(self.notes_toggles.into()));
+        }
         fields
     }
 
@@ -130,7 +153,7 @@ impl Folder {
         let mut fields = Fields::new();
         fields.insert("v".to_owned(), Value::Int(FORMAT_VERSION));
         fields.insert("name".to_owned(), self.origin.as_str().into());
-        if self.notes {
+        if self.note_scope().is_some() {
             fields.insert("notes".to_owned(), Value::Bool(true));
         }
         if self.separate_notes {
@@ -154,10 +177,12 @@ impl Folder {
         let origin = name.ok_or(DecodeError::Field("name"))?;
         let label = reader.text("label").ok().and_then(|label| FolderName::parse(label).ok());
         let count = |field| reader.int(field).and_then(|count| u32::try_from(count).ok());
+        let notes_toggles = count("notes_toggles").unwrap_or(0);
         Ok(Self {
             name: label.unwrap_or_else(|| origin.clone()),
             origin,
-            notes: reader.flag("notes"),
+            notes: reader.flag("notes") && notes_toggles.is_multiple_of(2),
+            notes_toggles,
             separate_notes: reader.flag("separate_notes"),
             keep_days: count("keep_days").filter(|days| (1..=KEEP_DAYS_MAX).contains(days)),
             deletions: count("deletions").unwrap_or(0),

@@ -30,7 +30,7 @@ pub use folder::{
 };
 pub use hidden::{is_hidden, unhidden};
 pub use id::{Digest, FileId, FolderId, IdError, VersionId, derive as derive_id};
-pub use note_scope::NoteScope;
+pub use note_scope::{IN_VAULT, NoteScope, VAULT_MARK};
 pub use path::{PATH_BYTES_MAX, PathError, RelPath, STATE_DIRECTORY, nfc};
 pub use rhizome_schema::BlobRef;
 pub use safe_path::{UnsafePath, safe_path};
@@ -47,6 +47,9 @@ pub const NOTES: &str = "notes";
 
 /// The field of a note that lists the link targets which a share has merged into its text.
 pub const RECEIVED_TARGETS: &str = "receivedTargets";
+
+/// The field that is `true` in a note whose file only its owner may read.
+pub const PRIVATE_NOTE: &str = "private";
 
 /// The field `v` of folder and version documents.
 pub const FORMAT_VERSION: i64 = 1;

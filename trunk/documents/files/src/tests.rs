@@ -93,6 +93,14 @@ fn a_further_vault_is_read() {
     assert_eq!(Folder::from_fields(&folder.id().to_string(), &fields), Ok(folder));
 }
 
+#[test]
+fn a_former_vault_is_read_and_its_settings_do_not_turn_it_on() {
+    let folder = Folder { separate_notes: true, notes_toggles: 1, ..renamed("docs", "docs") };
+    let mut fields = stored("folder-v1-former-vault.cbor", folder.to_fields());
+    fields.extend(Folder { notes: true, notes_toggles: 0, ..folder.clone() }.settings());
+    assert_eq!(Folder::from_fields(&folder.id().to_string(), &fields), Ok(folder));
+}
+
 fn renamed(origin: &str, name: &str) -> Folder {
     let [origin, name] = [origin, name].map(|it| FolderName::parse(it).unwrap());
     Folder { name, ..Folder::new(origin) }

@@ -7,7 +7,7 @@ use crate::store::is_conflict_copy;
 use crate::worker::View;
 use rhizome_api::folder::{FolderStatus, HeldDeletions, Phase, State};
 use rhizome_api::{ApiError, Problem, word};
-use rhizome_files::{Folder, Kind, NOTES, NoteScope};
+use rhizome_files::{Folder, Kind, NOTES};
 use rhizome_handlers::files::{Versions, all_folders, folder_info};
 use rhizome_home::blocking::block_in_place;
 use rhizome_node::collection::expiry;
@@ -217,8 +217,8 @@ impl Known {
                 }
             })?;
             conflicts.describe(&mut status);
-            if let Some(scope) = self.folder.note_scope() {
-                block_in_place(|| count_notes(replica, scope, &mut status))?;
+            if self.folder.note_scope().is_some() {
+                block_in_place(|| count_notes(replica, &self.folder, &mut status))?;
             }
         }
         Ok(status)
@@ -228,12 +228,12 @@ impl Known {
 /// Adds a vault's notes, which have no current versions.
 fn count_notes(
     replica: &Identity,
-    scope: NoteScope,
+    folder: &Folder,
     status: &mut FolderStatus,
 ) -> Result<(), ApiError> {
     let notes = rhizome_request::collection(NOTES)?;
     Walk::new(replica.handle.index(), DEFAULT_APP, Some(&notes), None).each(|path, record| {
-        if NoteScope::of(path.id()) != scope {
+        if record.value.as_deref().is_none_or(|fields| !folder.holds_note(path.id(), fields)) {
             return true;
         }
         let length = |name: &str| match record.value.as_ref().and_then(|fields| fields.get(name)) {

@@ -29,6 +29,12 @@ pub(crate) fn follow(node: &Node, replica: &Identity, entry: &Entry) -> Result<b
     {
         tracing::warn!(%error, "cannot record the new name of a folder");
     }
+    if entry.notes
+        && folder.is_former_vault()
+        && let Err(error) = folders.update(entry.key, |stored| stored.notes = false)
+    {
+        tracing::warn!(%error, "cannot record that a folder is no vault any more");
+    }
     Ok(true)
 }
 

@@ -58,6 +58,7 @@ pub fn register(features: &mut Features, options: &PodOptions) {
         plain FolderDelete => methods::delete;
         plain FolderPurge => methods::purge;
         plain FolderUndelete => methods::undelete;
+        plain FolderNotes => methods::notes;
         plain FolderKeep => methods::keep;
         plain FolderExpire => methods::expire;
     }

@@ -4,11 +4,13 @@ mod add;
 mod cache;
 mod lifecycle;
 mod mark;
+mod notes;
 mod wait;
 
 pub(crate) use add::add;
 pub(crate) use cache::{cache, selects};
 pub(crate) use lifecycle::{delete, purge, rename, undelete};
+pub(crate) use notes::notes;
 pub(crate) use wait::wait;
 
 use crate::catalog::{self, Known};

@@ -5,11 +5,13 @@
 //! only on this device. See `docs/decision/folders.md` and `docs/format/vault.md`.
 //!
 //! - Without IO: `note`, `edit`, `naming`, `attachments`, `conflicts`, `conversion`, `catalog`,
-//!   `ledger`, `mtime`, `timeline`, `overlap`
+//!   `ledger`, `mtime`, `timeline`, `overlap`, `settings`, `targets`
 //! - Storage: `documents` for the notes, `files` for the folder's real versions
 //! - Directions: `saving` from the disk to the notes, `upkeep` from the notes to the engine
+//! - Which notes it holds: `membership`, `adoption`, and `releasing` once it is turned off
 //! - Both directions first separate overlapping saves: `repairing`
 
+mod adoption;
 mod attachments;
 mod catalog;
 mod conflicts;
@@ -18,16 +20,23 @@ mod documents;
 mod edit;
 mod files;
 mod ledger;
+mod membership;
 mod mtime;
 mod naming;
 mod note;
 mod overlap;
+mod releasing;
 mod repairing;
 mod saving;
+mod settings;
+mod targets;
 #[cfg(test)]
 mod tests;
 mod timeline;
 mod upkeep;
+
+pub(crate) use note::is_movable;
+pub(crate) use settings::VaultSettings;
 
 use crate::conflicts::Conflicts;
 use catalog::Catalog;
@@ -36,7 +45,7 @@ use files::Files;
 use ledger::{Ledger, Output};
 use rhizome_api::{ApiError, Problem};
 use rhizome_directory::state;
-use rhizome_files::{BlobRef, Digest, ExpiredVersion, NoteScope, RelPath, Version, VersionId};
+use rhizome_files::{BlobRef, Digest, ExpiredVersion, RelPath, Version, VersionId};
 use rhizome_folder::{Change, Lookup, Status, Store, StoreError, Update};
 use rhizome_home::blocking::lock;
 use rhizome_home::clock;
@@ -51,9 +60,12 @@ use tokio::sync::Notify;
 
 /// The notes and the other files of one folder, as one store.
 pub(crate) struct Vault {
+    settings: VaultSettings,
     notes: Notes,
     files: Files,
     catalog: Catalog,
+    /// The notes with a path that the vault does not hold, and might adopt.
+    outside: Catalog,
     ledger: Ledger,
     /// Where the ledger is stored. A dry run has none.
     ledger_file: Option<PathBuf>,
@@ -90,7 +102,7 @@ impl Vault {
     /// `ledger_file` it writes nothing.
     pub fn open(
         replica: Arc<Identity>,
-        scope: NoteScope,
+        settings: VaultSettings,
         runtime: runtime::Handle,
         wake: Arc<Notify>,
         inner: Box<dyn Store + Send>,
@@ -99,7 +111,9 @@ impl Vault {
         let stored = ledger_file.as_deref().map(state::load).transpose();
         let stored = stored.map_err(|error| ApiError::from_error(Problem::LOCAL_FILE, &error))?;
         Ok(Self {
-            notes: Notes::open(replica, scope, runtime, wake, ledger_file.is_none())?,
+            settings,
+            outside: Catalog::default(),
+            notes: Notes::open(replica, runtime, wake, ledger_file.is_none())?,
             files: Files::new(inner),
             catalog: Catalog::default(),
             ledger: Ledger::load(&stored.unwrap_or_default(), clock::now_ms()),
@@ -247,7 +261,7 @@ impl Store for Vault {
         size: u64,
         contents: &mut dyn Read,
     ) -> Result<BlobRef, StoreError> {
-        if !note::may_be_note(path, size) {
+        if self.settings.is_off() || !note::may_be_note(path, size) {
             return self.files.store().write(path, size, contents);
         }
         let bytes = files::read_exactly(contents, size)?;
@@ -265,7 +279,7 @@ impl Store for Vault {
         size: u64,
         contents: &mut dyn Read,
     ) -> Result<BlobRef, StoreError> {
-        match note::may_be_note(path, size) {
+        match !self.settings.is_off() && note::may_be_note(path, size) {
             true => self.write(path, size, contents),
             false => self.files.store().write_file(path, size, contents),
         }

@@ -178,10 +178,10 @@ fn step(
     if !entry_upkeep::follow(node, &replica, entry)? {
         return Ok(None);
     }
-    let (config, scope) = session::prepare(&replica, entry)?;
-    let mut session = match session.filter(|session| session.suits(&replica, entry, scope)) {
+    let (config, vault) = session::prepare(&replica, entry)?;
+    let mut session = match session.filter(|session| session.suits(&replica, entry, vault.as_ref())) {
         Some(session) => session,
-        None => Box::new(Session::open(node, worker, entry, replica, config.clone(), scope)?),
+        None => Box::new(Session::open(node, worker, entry, replica, config.clone(), vault)?),
     };
     session.round(node, worker, config, inbox);
     if session.only() != entry.only {

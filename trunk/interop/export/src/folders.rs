@@ -12,7 +12,9 @@ use rhizome_api::data::{ExportDocument, ExportEvent, ExportRequest, GetRequest};
 use rhizome_api::files::{Entry, Kind, ListRequest, Page, ReadRequest};
 use rhizome_api::import::Item;
 use rhizome_api::{self as api, ApiError, Empty, Problem};
-use rhizome_files::{APP, FOLDERS as FOLDER_DOCUMENTS, NOTES, NoteScope, PATH_BYTES_MAX, RelPath};
+use rhizome_files::{
+    APP, FOLDERS as FOLDER_DOCUMENTS, Folder, NOTES, PATH_BYTES_MAX, PRIVATE_NOTE, RelPath,
+};
 use rhizome_home::client::{Client, Next};
 use rhizome_import::{disk_path, note_path, note_text};
 use rhizome_request::DEFAULT_APP;
@@ -197,12 +199,13 @@ pub async fn add_notes(
     sources: &mut Vec<Source>,
 ) -> Result<Vec<Item>, ApiError> {
     let taken: BTreeSet<String> = sources.iter().map(|it| it.entry.path.clone()).collect();
-    let (app, scope) = (Some(DEFAULT_APP.to_owned()), note_scope(client, folder).await?);
+    let (app, vault) = (Some(DEFAULT_APP.to_owned()), read_folder(client, folder).await?);
     let request = ExportRequest { app, collection: Some(NOTES.to_owned()) };
     let mut events = client.stream::<api::DataExport>(&request).await?;
     let mut changed = Vec::new();
     while let Next::Event(ExportEvent::Document(document)) = events.next().await? {
-        if document.path.rsplit('/').next().map(NoteScope::of) != Some(scope) {
+        let id = document.path.rsplit('/').next().unwrap_or_default();
+        if !vault.holds_note(id, &stored_fields(&document.fields)?) {
             continue;
         }
         let Some(source) = note_file(&document)? else { continue };
@@ -225,12 +228,17 @@ pub async fn add_notes(
     Ok(changed)
 }
 
-async fn note_scope(client: &Client, folder: &str) -> Result<NoteScope, ApiError> {
+async fn read_folder(client: &Client, folder: &str) -> Result<Folder, ApiError> {
     let path = format!("{FOLDER_DOCUMENTS}/{folder}");
     let request = GetRequest { app: Some(APP.to_owned()), path, ..GetRequest::default() };
     let fields = client.call::<api::DataGet>(&request).await?.0.document.fields;
-    let separate = folder.parse().ok().filter(|_| fields["separate_notes"] == true);
-    Ok(separate.map_or(NoteScope::Main, NoteScope::Separate))
+    Folder::from_fields(folder, &stored_fields(&fields)?)
+        .map_err(|error| ApiError::from_error(Problem::FORMAT, &error))
+}
+
+fn stored_fields(json: &serde_json::Value) -> Result<rhizome_schema::Fields, ApiError> {
+    rhizome_schema::json::fields_from_tree(json)
+        .map_err(|error| ApiError::from_error(Problem::FORMAT, &error))
 }
 
 /// The file that a vault has for a note, if it has one.
@@ -245,7 +253,7 @@ fn note_file(document: &ExportDocument) -> Result<Option<Source>, ApiError> {
         let mark = if document.fields["byteOrderMark"] == true { "\u{feff}" } else { "" };
         let text = format!("{mark}{}", note_text(&fields, &[]));
         let entry = Entry { path: path.to_string(), bytes: text.len() as u64, ..Entry::default() };
-        Source { entry, text: Some(text), is_private: false }
+        Source { entry, text: Some(text), is_private: document.fields[PRIVATE_NOTE] == true }
     }))
 }
 

@@ -202,6 +202,7 @@ async fn deleting_a_vault_leaves_its_notes() {
     device.add(&["--notes"]);
     device.folder(&["wait"]);
     assert_eq!(device.files.tree(), tree);
+    assert_eq!(run(&device, "data query notes").to_string().matches("Dear diary").count(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

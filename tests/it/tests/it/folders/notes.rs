@@ -12,6 +12,9 @@ use std::time::{Duration, UNIX_EPOCH};
 
 const NOTES: &[&str] = &["--notes"];
 
+/// The id that the name [`FOLDER`] gives a folder.
+const FOLDER_ID: &str = "063d37f6476a361fb705001cfc6e2717";
+
 /// Front matter, CRLF, a byte order mark, and no final newline.
 const ODD: &str = "\u{feff}---\r\ntags:   [tea]\r\n---\r\n# Tea\r\n\r\n![[pot.png]] green";
 
@@ -49,6 +52,11 @@ async fn type_into(device: &Device, path: &str, text: &str) {
 
 async fn delete(device: &Device, path: &str) {
     device.attempt(&["data", "delete", &note(device, path, |_| true).await]).unwrap();
+}
+
+/// The path of a new note in the device's vault.
+fn in_vault(id: &str) -> String {
+    format!("notes/vault-{FOLDER_ID}-{id}")
 }
 
 async fn events(device: &Device) -> u64 {
@@ -108,12 +116,12 @@ async fn files_and_notes_are_the_same_data() {
 
 async fn console_notes_become_files(device: &Device) {
     let files = &device.files;
-    device.set("notes/one", json!({"title": "To do: a/b", "body": "milk"})).await;
+    device.set(&in_vault("one"), json!({"title": "To do: a/b", "body": "milk"})).await;
     files.receives("To do- a-b.md", "milk").await;
-    device.attempt(&["data", "update", "notes/one", "title=List"]).unwrap();
+    device.attempt(&["data", "update", &in_vault("one"), "title=List"]).unwrap();
     files.receives("List.md", "milk").await;
     files.loses("To do- a-b.md").await;
-    device.set("notes/two", json!({"title": "list", "body": "tea"})).await;
+    device.set(&in_vault("two"), json!({"title": "list", "body": "tea"})).await;
     files.receives("list (2).md", "tea").await;
 
     let keep = Dir::create(files.root.with_file_name("keep"));
@@ -122,6 +130,7 @@ async fn console_notes_become_files(device: &Device) {
     keep.write("n.json", exported.to_string());
     keep.write("p.jpg", "a picture");
     device.attempt(&["import", "keep", keep.as_str()]).unwrap();
+    device.folder(&["notes", FOLDER, "--add-all"]);
     let id = note(device, "Shop.md", |_| true).await.replace("notes/", "");
     files.receives(&format!("files/{id}/p.jpg"), "a picture").await;
     let text = format!("Soon\n\n- [ ] oats\n\n![p.jpg](<files/{id}/p.jpg>)\n");
@@ -192,9 +201,9 @@ async fn restore_replaces_damaged_notes(device: &Device) {
 }
 
 async fn an_empty_note_gives_way(device: &Device) {
-    device.set("notes/a", json!({"path": "day.md", "body": ""})).await;
+    device.set(&in_vault("a"), json!({"path": "day.md", "body": ""})).await;
     device.files.receives("day.md", "").await;
-    device.set("notes/b", json!({"path": "day.md", "body": "Met Ben"})).await;
+    device.set(&in_vault("b"), json!({"path": "day.md", "body": "Met Ben"})).await;
     device.files.receives("day.md", "Met Ben").await;
     device.files.until("the empty copy", |tree| conflict_copies(tree).len() == 1).await;
     device.folder(&["wait"]);
@@ -204,16 +213,16 @@ async fn hostile_paths_are_refused(device: &Device) {
     let before = device.files.tree();
     let paths = ["../outside.md", "/outside.md", ".obsidian/plugin.md", "run.sh"];
     for (number, path) in paths.into_iter().enumerate() {
-        device.set(&format!("notes/bad{number}"), json!({"path": path, "body": "x"})).await;
+        device.set(&in_vault(&format!("bad{number}")), json!({"path": path, "body": "x"})).await;
     }
-    device.attempt(&["data", "update", "notes/one", "path=../List.md"]).unwrap();
+    device.attempt(&["data", "update", &in_vault("one"), "path=../List.md"]).unwrap();
     assert_eq!(device.attempt(&["folder", "wait"]).unwrap_err()["exit"], 9);
     let status = device.folder(&["status"]);
     assert_eq!(status["folders"][0]["skipped"].as_array().unwrap().len(), 5, "{status}");
     assert_eq!(device.files.tree(), before);
     assert!(!device.files.path("../outside.md").exists());
     for id in ["bad0", "bad1", "bad2", "bad3", "one"] {
-        device.attempt(&["data", "delete", &format!("notes/{id}")]).unwrap();
+        device.attempt(&["data", "delete", &in_vault(id)]).unwrap();
     }
     device.folder(&["wait"]);
 }
@@ -351,7 +360,7 @@ async fn a_device_that_sees_half_of_a_conversion_loses_nothing() {
     assert_eq!(notes(&laptop).await.len(), 2);
 
     // A note that an app puts on a file's path gives way.
-    desk.set("notes/late", json!({"path": "7.md", "body": "late"})).await;
+    desk.set(&in_vault("late"), json!({"path": "7.md", "body": "late"})).await;
     let tree = files.until("the copy", |tree| conflict_copies(tree).len() == 1).await;
     assert_eq!(tree["7.md"], expected["7.md"]);
 }
@@ -403,7 +412,7 @@ async fn a_space_has_a_vault_too() {
     ben.join(&["--space", "Trip"]).await;
     ben.files.receives("plan.md", "Rome").await;
     ben.files.write("plan.md", "Rome, Pisa");
-    run(&ben, "data set notes/food title=Food body=Pizza --space Trip");
+    run(&ben, &format!("data set {} title=Food body=Pizza --space Trip", in_vault("food")));
     ana.files.receives("plan.md", "Rome, Pisa").await;
     ana.files.receives("Food.md", "Pizza").await;
     assert!(run(&ana, "data query notes --space Trip").to_string().contains("Rome, Pisa"));

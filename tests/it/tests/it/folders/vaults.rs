@@ -21,6 +21,7 @@ async fn a_second_vault_keeps_its_own_notes() {
     let added = laptop.folder(&["add", work.as_str(), "--notes"]);
     let id = added["folder"]["id"].as_str().unwrap();
     laptop.set("notes/home", json!({"title": "Milk", "body": "oat"})).await;
+    laptop.folder(&["notes", FOLDER, "--add", "home"]);
     laptop.set(&format!("notes/vault-{id}-new"), json!({"title": "Memo", "body": "call"})).await;
     laptop.files.receives("Milk.md", "oat").await;
     work.receives("Memo.md", "call").await;

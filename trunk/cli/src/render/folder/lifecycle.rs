@@ -4,7 +4,7 @@ use super::{command, contents};
 use crate::format::{bytes, clean_line, counted};
 use crate::look::Look;
 use crate::render::done;
-use rhizome_api::folder::{DeleteAnswer, FolderStatus, ListAnswer};
+use rhizome_api::folder::{DeleteAnswer, FolderStatus, ListAnswer, NotesRequest};
 
 /// The response to `folder list`. `--plain` prints only the table.
 pub(crate) fn list(answer: &ListAnswer, look: &Look) -> String {
@@ -29,6 +29,26 @@ pub(crate) fn renamed(before: &FolderStatus, now: &FolderStatus, look: &Look) ->
 
 pub(crate) fn undeleted(folder: &FolderStatus, look: &Look) -> String {
     done(&format!("Restored {}: {}.", folder.name, contents(folder)), look)
+}
+
+/// The response to `folder notes`.
+pub(crate) fn notes(request: &NotesRequest, folder: &FolderStatus, look: &Look) -> String {
+    let (name, count) =
+        (&folder.name, |notes: &[String]| counted(notes.len() as u64, "note", "notes"));
+    let added = match request.add_all {
+        true => Some("every note that was in no vault".to_owned()),
+        false => (!request.add.is_empty()).then(|| count(&request.add)),
+    };
+    let sentences = [
+        request.enabled.map(|enabled| match enabled {
+            true => format!("The Markdown files of {name} are notes."),
+            false => format!("The notes of {name} are ordinary files now."),
+        }),
+        added.map(|added| format!("Moved {added} into {name}.")),
+        (!request.remove.is_empty())
+            .then(|| format!("Took {} out of {name}.", count(&request.remove))),
+    ];
+    done(&Vec::from_iter(sentences.into_iter().flatten()).join(" "), look)
 }
 
 /// The warning about files that the deletion may leave without any copy.

@@ -52,6 +52,9 @@ macro_rules! with_folder_rows { ($($rows:tt)*) => { with_link_rows! {
     /// Restores a deleted folder whose retention has not ended.
     FolderUndelete = "folder.undelete": folder::FolderRequest => folder::FolderStatus
         { apps: No, space: Named, lens: No, console: Yes, audit: No };
+    /// Turns a vault on or off, and moves notes into or out of it.
+    FolderNotes = "folder.notes": folder::NotesRequest => folder::FolderStatus
+        { apps: No, space: Named, lens: No, console: Yes, audit: No };
     /// Sets how long a folder keeps ended versions.
     FolderKeep = "folder.keep": folder::KeepRequest => folder::FolderStatus
         { apps: No, space: Named, lens: No, console: Yes, audit: No };

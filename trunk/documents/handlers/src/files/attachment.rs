@@ -46,7 +46,7 @@ fn check_vault_links(context: &dyn Context) -> Result<(), ApiError> {
     }
     let all =
         all_folders(&*context.replica()?)?.into_iter().chain(all_folders(&*context.person()?)?);
-    let mut vaults = all.filter(|folder| folder.notes && !folder.purged);
+    let mut vaults = all.filter(|folder| folder.note_scope().is_some() && !folder.purged);
     vaults.try_for_each(|vault| context.check_read(APP, &vault.id().versions())).map_err(|_| {
         let message = "cannot read the attachment: the notes are in a synced folder, so this \
             needs read-only access to notes, or access to that folder";

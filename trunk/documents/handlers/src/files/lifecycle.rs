@@ -17,6 +17,8 @@ pub enum FolderChange<'a> {
     Rename(&'a FolderName),
     /// Raises [`rhizome_files::Folder::deletions`], which deletes or undeletes the folder.
     Deletions(u32),
+    /// Raises [`rhizome_files::Folder::notes_toggles`], which turns a vault off or on again.
+    NotesToggles(u32),
     /// Deletes it permanently.
     Purge,
 }
@@ -37,6 +39,10 @@ pub async fn change_folder(
         FolderChange::Deletions(count) => {
             let raise = FieldOp::Maximum(Number::Int(count.into()));
             ops.push((rhizome_request::field("deletions")?, raise));
+        }
+        FolderChange::NotesToggles(count) => {
+            let raise = FieldOp::Maximum(Number::Int(count.into()));
+            ops.push((rhizome_request::field("notes_toggles")?, raise));
         }
         FolderChange::Purge => fields.extend([("purged".to_owned(), Value::Bool(true))]),
     }

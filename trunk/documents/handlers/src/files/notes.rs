@@ -8,7 +8,7 @@ use rhizome_api::data::RestoreRequest;
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::SharedSort;
 use rhizome_doc::{Documents, Mutation, Record};
-use rhizome_files::{FileId, Folder, FolderName, NOTES, NoteScope, RelPath};
+use rhizome_files::{FileId, Folder, FolderName, NOTES, RelPath};
 use rhizome_request::DEFAULT_APP;
 use rhizome_request::walk::Walk;
 use rhizome_schema::{DocPath, Fields, Value};
@@ -42,18 +42,28 @@ pub(super) struct Rewind {
 /// Fails with `PRECONDITION` if another folder holds the same notes, or notes are bound to a space.
 pub fn check_vault(replica: &dyn Platform, folder: &Folder) -> Result<(), ApiError> {
     let name = &folder.name;
-    let is_rival = |it: &Folder| it.note_scope() == folder.note_scope() && it.id() != folder.id();
-    if let Some(Folder { name: other, .. }) = folders(replica)?.into_iter().find(is_rival) {
-        let message = format!("cannot sync `{name}` with the notes: folder `{other}` holds them");
-        let hint = format!("first: rhizome folder delete {}", rhizome_api::word(other.as_str()));
-        return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
-    }
+    check_only_holder(replica, folder)?;
     if !replica.is_space() && binding::all(replica.index())?.iter().any(binds_notes) {
         let message = format!("cannot sync `{name}` with the notes: they are bound to a space");
         let hint = "add the folder with --space, or see rhizome space bindings";
         return Err(ApiError::new(Problem::PRECONDITION, message).hint(hint));
     }
     Ok(())
+}
+
+/// Checks that no other folder holds the notes of `folder`, as two first vaults of 0.2.0 can.
+///
+/// # Errors
+///
+/// Fails with `PRECONDITION` if one does.
+pub fn check_only_holder(replica: &dyn Platform, folder: &Folder) -> Result<(), ApiError> {
+    let is_rival = |it: &Folder| it.note_scope() == folder.note_scope() && it.id() != folder.id();
+    let Some(Folder { name: other, .. }) = folders(replica)?.into_iter().find(is_rival) else {
+        return Ok(());
+    };
+    let message = format!("cannot change `{}`: folder `{other}` holds its notes", folder.name);
+    let hint = format!("first: rhizome folder delete {}", rhizome_api::word(other.as_str()));
+    Err(ApiError::new(Problem::PRECONDITION, message).hint(hint))
 }
 
 /// Refuses to bind an identity's notes beside a vault, which would keep syncing the private copy.
@@ -66,7 +76,7 @@ pub(crate) fn check_bindable(identity: &dyn Platform, binding: &Binding) -> Resu
 
 /// Visits the existing notes, if the folder holds them.
 pub(super) fn each(versions: Versions<'_>, visit: &mut dyn FnMut(Note)) -> Result<(), ApiError> {
-    each_record(versions, &mut |document, record| {
+    each_record(versions, &mut |_, document, record| {
         if let Some(fields) = &record.value {
             visit(Note { file: FileId::of_note(document.id()), path: path_of(fields) });
         }
@@ -82,8 +92,10 @@ pub(super) async fn rewind(
 ) -> Result<Rewind, ApiError> {
     let is_within = |path: &RelPath| scope.is_none_or(|scope| path.starts_with(scope));
     let (mut rewind, mut changed) = (Rewind::default(), Vec::new());
-    each_record(versions, &mut |document, record| {
+    let mut vault = None;
+    each_record(versions, &mut |folder, document, record| {
         if record.changed_ms() > at_ms {
+            vault.get_or_insert_with(|| folder.clone());
             changed.push((document, record.value));
         } else if record.value.as_deref().and_then(path_of).is_some_and(|it| is_within(&it)) {
             rewind.unchanged += 1;
@@ -91,6 +103,12 @@ pub(super) async fn rewind(
     })?;
     for (document, now) in changed {
         let Some(then) = fields_at(versions.replica(), &document, at_ms).await else { continue };
+        // A restore moves no note into the vault or out of it.
+        let is_held =
+            |it: &Fields| vault.as_ref().is_some_and(|of| of.holds_note(document.id(), it));
+        if then.as_deref().is_some_and(|then| !is_held(then)) {
+            continue;
+        }
         rewind.files.push(FileId::of_note(document.id()));
         let path_now = now.as_deref().and_then(path_of);
         let path = then.as_deref().and_then(path_of).or_else(|| path_now.clone());
@@ -127,18 +145,19 @@ async fn fields_at(
     replica.blocking(|| past.version(&events)).ok()
 }
 
+/// Visits the notes that a vault holds, and all deleted notes.
 fn each_record(
     versions: Versions<'_>,
-    visit: &mut dyn FnMut(DocPath, Record),
+    visit: &mut dyn FnMut(&Folder, DocPath, Record),
 ) -> Result<(), ApiError> {
     let replica = versions.replica();
     let folder = folders::read(replica.index(), versions.folder())?;
-    let Some(scope) = folder.and_then(|folder| folder.note_scope()) else { return Ok(()) };
+    let Some(folder) = folder.filter(|folder| folder.notes) else { return Ok(()) };
     let notes = rhizome_request::collection(NOTES)?;
     replica.blocking(|| {
         Walk::new(replica.index(), DEFAULT_APP, Some(&notes), None).each_record(|path, record| {
-            if NoteScope::of(path.id()) == scope {
-                visit(path, record);
+            if record.value.as_deref().is_none_or(|fields| folder.holds_note(path.id(), fields)) {
+                visit(&folder, path, record);
             }
             true
         })

@@ -2,20 +2,22 @@
 
 use super::lifecycle::forget_deleted;
 use super::mark::mark;
+use super::notes::{make_vault, save_vault};
 use super::{forget, selection};
 use crate::catalog::{self, Known};
 use crate::folders::Folders;
 use crate::list::{Entry, Key, List};
 use crate::mode;
+use crate::notes::VaultSettings;
 use crate::store::Condition;
 use crate::unsaved;
 use crate::worker::{self, Blocked};
 use rhizome_api::folder::{AddAnswer, AddRequest, FolderStatus, Mode, Preview};
 use rhizome_api::{ApiError, Problem, word};
 use rhizome_directory::{Directory, read_marker};
-use rhizome_files::{Folder, FolderId, NoteScope};
+use rhizome_files::FolderId;
 use rhizome_folder::{Action, Config, Engine, Observer, Pause};
-use rhizome_handlers::files::{folder_name, folder_named, save_folder, stored_folder};
+use rhizome_handlers::files::{folder_name, folder_named, stored_folder};
 use rhizome_home::blocking::block_in_place;
 use rhizome_node::{Caller, Identity, Node, api_error};
 use rhizome_replica::Replica;
@@ -62,7 +64,7 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
 
     let spaces = keyring::entries(caller.person()?.handle.index())?;
     let (config, joined) = (worker::config(&entry, &folder, &condition), stored.is_some());
-    let scope = folder.note_scope();
+    let vault = VaultSettings::of(&folder, &entry.dir);
     let known = Known { folder, ..Known::undocumented(&entry, &spaces) };
     if request.dry_run {
         drop(editing);
@@ -70,7 +72,7 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
         let disk_warning = block_in_place(|| worker::disk_warning(&entry.dir));
         let dir = entry.dir.to_str().map(str::to_owned);
         let folder = FolderStatus { dir, disk_warning, mode: entry.mode, ..folder };
-        let (pod, settings) = (node.clone(), (config, scope));
+        let (pod, settings) = (node.clone(), (config, vault));
         let preview =
             tokio::task::spawn_blocking(move || dry_run(&pod, &replica, &entry, settings));
         let preview = preview.await.map_err(|error| api_error::internal(&error))??;
@@ -78,7 +80,7 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
     }
     block_in_place(|| mark(node, &mut entry))?;
     if is_new {
-        save_folder(&*replica, &known.folder).await?;
+        save_vault(&replica, &known.folder).await?;
     }
     if let Some(moved) = &moved {
         forget(node, moved).await?;
@@ -92,14 +94,6 @@ pub(crate) async fn add(caller: &Caller, request: AddRequest) -> Result<AddAnswe
     let disk_warning = block_in_place(|| worker::disk_warning(&entry.dir));
     let folder = FolderStatus { disk_warning, ..known.status(node)? };
     Ok(AddAnswer { folder, joined, preview: None })
-}
-
-/// The first vault takes the notes that exist. Each further one has only its own.
-fn make_vault(replica: &Identity, folder: &mut Folder) -> Result<(), ApiError> {
-    let is_main = |it: &Folder| it.note_scope() == Some(NoteScope::Main);
-    folder.separate_notes = rhizome_handlers::files::folders(replica)?.iter().any(is_main);
-    folder.notes = true;
-    rhizome_handlers::files::check_vault(replica, folder)
 }
 
 /// Scans a directory that is about to stop being upload-only. A deletion that no scan has seen
@@ -285,9 +279,9 @@ fn dry_run(
     node: &Node,
     replica: &Arc<Identity>,
     entry: &Entry,
-    (config, scope): (Config, Option<NoteScope>),
+    (config, vault): (Config, Option<VaultSettings>),
 ) -> Result<Preview, ApiError> {
-    let mut opened = worker::open_store(replica, config.folder, scope, &Arc::default(), None)?;
+    let mut opened = worker::open_store(replica, config.folder, vault, &Arc::default(), None)?;
     // A directory that does not exist yet would be created empty.
     let empty = (!entry.dir.exists()).then(tempfile::tempdir).transpose();
     let empty = empty.map_err(|error| unusable(&std::env::temp_dir(), &error))?;

@@ -5,7 +5,7 @@
 
 use super::note::{self, field, items};
 use rhizome_doc::{FieldOp, Mutation};
-use rhizome_files::{BlobRef, RelPath, Version, VersionId, derive_id};
+use rhizome_files::{BlobRef, RECEIVED_TARGETS, RelPath, Version, VersionId, derive_id};
 use rhizome_import::{VaultFiles, disk_name};
 use rhizome_schema::{DocPath, Fields, Value};
 
@@ -80,6 +80,22 @@ pub(super) fn linked_entry(target: &str, file: &Version) -> Option<Value> {
 /// The version that an entry from [`linked_entry`] names.
 pub(super) fn linked_version(entry: &Value) -> Option<VersionId> {
     entry_text(entry, VERSION)?.parse().ok()
+}
+
+/// The attachments of a note that comes from another vault. The files with `foreign` versions
+/// become its own, except those that a share has named.
+pub(super) fn carried_along(fields: &Fields, foreign: &[VersionId]) -> Value {
+    let carry = |entry: &Value| match entry {
+        Value::Map(own) if linked_version(entry).is_some_and(|id| foreign.contains(&id)) => {
+            let received = items(fields, RECEIVED_TARGETS);
+            let own =
+                Some(own).filter(|it| it.get("target").is_none_or(|it| !received.contains(it)));
+            let rest = own?.iter().filter(|(name, _)| *name != VERSION);
+            Some(Value::Map(rest.map(|(name, value)| (name.clone(), value.clone())).collect()))
+        }
+        other => Some(other.clone()),
+    };
+    Value::Array(items(fields, ATTACHMENTS).iter().filter_map(carry).collect())
 }
 
 /// The versions whose presence [`relink`] asks about.

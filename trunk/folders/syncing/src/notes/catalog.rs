@@ -2,12 +2,12 @@
 
 use super::note::{self, Note};
 use rhizome_doc::Record;
-use rhizome_files::{FileId, Kind, RelPath, Version, VersionId};
+use rhizome_files::{FileId, Kind, RECEIVED_TARGETS, RelPath, Version, VersionId};
 use rhizome_import::Embeds;
 use rhizome_schema::DocPath;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What is known about every document in `notes`.
+/// What is known about some documents of `notes`.
 #[derive(Default)]
 pub(super) struct Catalog {
     /// Where each existing note has its file.
@@ -20,6 +20,8 @@ pub(super) struct Catalog {
     refusals: BTreeMap<DocPath, String>,
     is_refusal_changed: bool,
     linking: BTreeMap<DocPath, Linking>,
+    /// The notes into which a share has merged links.
+    receivers: BTreeSet<DocPath>,
 }
 
 /// The references of a note, so that a new file does not make every note be read again.
@@ -33,9 +35,18 @@ impl Catalog {
     /// Reads a document. A note without a usable path keeps its file, which was at `last`.
     pub fn update(&mut self, document: &DocPath, record: Option<&Record>, last: Option<&RelPath>) {
         let file = FileId::of_note(document.id());
+        // A deleted note from another vault can have the file id of one of this vault.
+        let other = self.files.get(&file).filter(|other| *other != document);
+        let has_precedence = other.is_some_and(|it| self.path(it).is_some() || it > document);
         match record {
-            Some(_) => self.files.insert(file, document.clone()),
-            None => self.files.remove(&file),
+            Some(record) if record.value.is_none() && has_precedence => {}
+            Some(_) => drop(self.files.insert(file, document.clone())),
+            None if other.is_none() => drop(self.files.remove(&file)),
+            None => {}
+        }
+        match record.and_then(note::fields_of).is_some_and(|it| it.contains_key(RECEIVED_TARGETS)) {
+            true => self.receivers.insert(document.clone()),
+            false => self.receivers.remove(document),
         };
         let (path, refusal) = match record.and_then(note::fields_of).map(note::stated_path) {
             None => (None, None),
@@ -68,6 +79,15 @@ impl Catalog {
 
     pub fn documents(&self) -> impl Iterator<Item = &DocPath> {
         self.files.values()
+    }
+
+    /// The notes that have a file.
+    pub fn placed(&self) -> impl Iterator<Item = &DocPath> {
+        self.paths.keys()
+    }
+
+    pub fn receivers(&self) -> impl Iterator<Item = &DocPath> {
+        self.receivers.iter()
     }
 
     pub fn paths(&self) -> impl Iterator<Item = &RelPath> {

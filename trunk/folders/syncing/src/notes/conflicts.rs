@@ -6,9 +6,12 @@
 use super::attachments::{ATTACHMENTS, linked_version};
 use super::edit::merge;
 use super::mtime::FILE_TIME;
-use super::note::{self, BODY, BYTE_ORDER_MARK, DERIVED, Note, PATH, TEXTS, VAULT, assign, put};
+use super::note::{self, BODY, BYTE_ORDER_MARK, DERIVED, LOST_ATTACHMENTS, Note, PATH};
+use super::note::{RECEIVED_FILES, TEXTS, VAULT, assign, put};
 use rhizome_doc::{Conflict, Mutation, Record};
-use rhizome_files::{FileId, NoteScope, RelPath, VersionId, conflict_path, derive_id};
+use rhizome_files::{
+    FileId, NoteScope, PRIVATE_NOTE, RelPath, VersionId, conflict_path, derive_id,
+};
 use rhizome_schema::{DocPath, Fields, Value};
 
 /// What the history knows about a contested note.
@@ -110,7 +113,7 @@ fn settled_fields(record: &Record) -> Vec<&'static str> {
     let mut names = Vec::from_iter(TEXTS.into_iter().chain([PATH]).filter(is_contested));
     // Otherwise a title or a list of tags may have been typed, and the user decides.
     let derived = if names.is_empty() { &DERIVED[3..] } else { &DERIVED[..] };
-    let own = [VAULT, BYTE_ORDER_MARK, FILE_TIME];
+    let own = [VAULT, BYTE_ORDER_MARK, FILE_TIME, LOST_ATTACHMENTS];
     names.extend(derived.iter().copied().chain(own).filter(is_contested));
     if is_contested(&ATTACHMENTS) && on_field(record, ATTACHMENTS).all(loses_only_links) {
         names.push(ATTACHMENTS);
@@ -130,7 +133,7 @@ fn choose_path(record: &Record, fields: &Fields, original: Option<&Fields>) -> O
 /// Dismisses what the vault itself wrote to a note that was deleted concurrently.
 fn dismiss_on_deleted(document: &DocPath, record: &Record) -> Settlement {
     let is_own = |conflict: &Conflict| match conflict.field.first().map(String::as_str) {
-        Some(VAULT | FILE_TIME) => true,
+        Some(VAULT | FILE_TIME | LOST_ATTACHMENTS | RECEIVED_FILES | PRIVATE_NOTE) => true,
         Some(PATH) => on_field(record, VAULT).any(|mark| mark.stamp == conflict.stamp),
         Some(ATTACHMENTS) => loses_only_links(conflict),
         _ => false,

@@ -10,8 +10,9 @@ use rhizome_api::data::VersionRequest;
 use rhizome_api::{ApiError, Problem};
 use rhizome_doc::{Batch, Conflict, Documents, HistoryEntry, Mutation, Record, Summary, Why};
 use rhizome_engine::{HistoryReader, record_at_start};
-use rhizome_files::{FileId, NOTES, NoteScope};
+use rhizome_files::{Folder, FolderId, NOTES};
 use rhizome_folder::StoreError;
+use rhizome_handlers::files::stored_folder;
 use rhizome_handlers::write::WriteDone;
 use rhizome_handlers::{EditGuard, Platform, conflict, history, write};
 use rhizome_home::blocking::{block_in_place, lock};
@@ -50,10 +51,9 @@ const NOTE_PROBLEMS: [Problem; 5] = [
     Problem::TOO_LARGE,
 ];
 
-/// One vault's part of the collection `notes`.
+/// The collection `notes`, including the notes that the vault does not hold.
 pub(super) struct Notes {
     replica: Arc<Identity>,
-    scope: NoteScope,
     runtime: runtime::Handle,
     collection: CollectionPath,
     changes: Changes,
@@ -151,7 +151,6 @@ impl DeletedNotes {
 impl Notes {
     pub fn open(
         replica: Arc<Identity>,
-        scope: NoteScope,
         runtime: runtime::Handle,
         wake: Arc<Notify>,
         is_dry_run: bool,
@@ -161,7 +160,6 @@ impl Notes {
             changes: Changes::open(&replica, DEFAULT_APP, collection.clone(), wake),
             deleted: DeletedNotes { replica: Arc::clone(&replica), conflicts: Arc::default() },
             replica,
-            scope,
             runtime,
             collection,
             batches: 0,
@@ -170,13 +168,12 @@ impl Notes {
         })
     }
 
-    /// The document that a file of this vault becomes.
-    pub fn document(&self, file: FileId) -> DocPath {
-        note::document(self.scope.note_id(file))
+    pub fn replica(&self) -> &Identity {
+        &self.replica
     }
 
-    fn holds(&self, document: &DocPath) -> bool {
-        document.collection() == self.collection && NoteScope::of(document.id()) == self.scope
+    pub fn stored_folder(&self, id: FolderId) -> Result<Option<Folder>, StoreError> {
+        stored_folder(&*self.replica, id).map_err(|error| store_error(&error))
     }
 
     pub fn deleted(&self) -> DeletedNotes {
@@ -196,7 +193,7 @@ impl Notes {
     /// The documents that changed since the last call, and whether those are all that exist.
     pub fn changed(&mut self) -> Result<(Vec<DocPath>, bool), StoreError> {
         if let Some(changed) = self.changes.take() {
-            let mut changed = Vec::from_iter(changed.into_keys().filter(|it| self.holds(it)));
+            let mut changed = Vec::from_iter(changed.into_keys());
             let batches = self.replica.handle.pulse().borrow().batches;
             if std::mem::replace(&mut self.batches, batches) != batches {
                 changed.extend(self.deleted.changed());
@@ -206,18 +203,15 @@ impl Notes {
         let (snapshot, mut all) = (self.changes.snapshot(), Vec::new());
         let walk = Walk::new(&snapshot, DEFAULT_APP, Some(&self.collection), None);
         let walked = walk.each_record(|document, _| {
-            all.extend(Some(document).filter(|it| self.holds(it)));
+            all.push(document);
             true
         });
         walked.inspect_err(|_| self.changes.reset()).map_err(|error| store_error(&error))?;
         Ok((all, true))
     }
 
-    /// A document's record, also if it is deleted. Another vault's note has none.
+    /// A document's record, also if it is deleted.
     pub fn record(&self, document: &DocPath) -> Result<Option<Record>, StoreError> {
-        if !self.holds(document) {
-            return Ok(None);
-        }
         let record = self.replica.handle.current_record(DEFAULT_APP, document);
         record.map_err(|error| store_error(&error))
     }
@@ -272,6 +266,19 @@ impl Notes {
             let deletion = changes.iter().rposition(|it| it.summary == Summary::Delete)?;
             changes[..deletion].iter().rfind(|it| it.summary != Summary::Delete)
         })
+    }
+
+    /// The note as it was before a write last replaced all of it, if its history is here.
+    pub fn before_replacement(&self, document: &DocPath) -> Option<Fields> {
+        self.version(document, |changes| {
+            let replacement = changes.iter().rposition(|it| it.summary == Summary::Set)?;
+            changes[..replacement].last().filter(|it| it.summary != Summary::Delete)
+        })
+    }
+
+    /// The note as it was at a time, if its history is here.
+    pub fn at_time(&self, document: &DocPath, at_ms: u64) -> Option<Fields> {
+        self.version(document, |changes| changes.iter().rfind(|it| it.hlc.ms() <= at_ms))
     }
 
     /// What is needed to settle a note's conflicts. `None` if a losing text cannot be rebuilt.

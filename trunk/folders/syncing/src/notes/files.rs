@@ -104,6 +104,16 @@ impl Files {
         self.current.get(&id)
     }
 
+    /// The current version of a file that notes can link to.
+    pub fn linkable(&self, file: FileId) -> Option<&Version> {
+        self.current().find(|version| version.file == file && is_linkable(version))
+    }
+
+    /// The version of a Markdown file that ended last.
+    pub fn last_ended(&self, file: FileId) -> Option<VersionId> {
+        self.last_ended.get(&file).map(|(_, id)| *id)
+    }
+
     /// A current or ended version.
     pub fn find(&mut self, id: VersionId) -> Result<Option<Version>, StoreError> {
         Ok(match self.store.lookup(id)? {

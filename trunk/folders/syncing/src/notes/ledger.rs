@@ -56,6 +56,8 @@ pub(super) struct State {
     phase: Phase,
     mtime_ms: i64,
     executable: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub private: bool,
     device: String,
     /// When the note was created.
     pub first_ms: u64,
@@ -121,7 +123,7 @@ impl State {
             sha256,
             mtime_ms: self.mtime_ms,
             executable: self.executable,
-            private: false,
+            private: self.private,
             device: self.device.clone(),
             from_ms: self.seen_ms,
             until_ms: if self.phase == Phase::Current { UNTIL_MAX } else { self.seen_ms },
@@ -216,6 +218,12 @@ impl Ledger {
         self.entries.get(document)?.states.last()
     }
 
+    /// Whether the note had a file when it was last read.
+    pub fn has_file(&self, document: &DocPath) -> bool {
+        let states = self.entries.get(document).map_or(&[][..], |entry| &entry.states);
+        states.iter().any(|state| state.phase == Phase::Current)
+    }
+
     pub fn is_saving(&self, id: VersionId) -> bool {
         self.find(id).is_some_and(|(_, state)| state.phase == Phase::Saving)
     }
@@ -260,6 +268,7 @@ impl Ledger {
             phase: Phase::Saving,
             mtime_ms: version.mtime_ms,
             executable: version.executable,
+            private: version.private,
             device: version.device.clone(),
             first_ms: version.from_ms,
             seen_ms: version.from_ms,
@@ -317,8 +326,10 @@ impl Ledger {
         let entry = self.entries.get(document);
         let states = entry.map_or(&[][..], |entry| &entry.states);
         let last = states.last().filter(|last| last.phase != Phase::Ended);
+        let private = note::is_private(record);
+        let is_same_file = last.is_some_and(|it| Some(&it.base.note) == note.as_ref());
         let is_kept =
-            last.is_some_and(|it| Some(&it.base.note) == note.as_ref() && it.file == file);
+            is_same_file && last.is_some_and(|it| (it.file, it.private) == (file, private));
         let is_read = self.has_read(document, record);
         if last.is_none() && note.is_none()
             || is_kept && is_read && last.is_some_and(|last| last.phase == Phase::Current)
@@ -328,7 +339,6 @@ impl Ledger {
         let current = states.iter().find(|state| state.phase == Phase::Current);
         let replaced = current.filter(|it| Some(&it.base.note) != note.as_ref()).cloned();
         let previous = states.last().map(|last| (last.id, last.executable));
-        let is_same_file = last.is_some_and(|it| Some(&it.base.note) == note.as_ref());
         // An app that rewrites the document can repeat the old time, which would hide the change.
         let is_stale = |time_ms: &i64| {
             states.last().zip(note.as_ref()).is_some_and(|(last, note)| {
@@ -361,6 +371,7 @@ impl Ledger {
                     phase: Phase::Current,
                     mtime_ms: stated_ms.or(i64::try_from(seen_ms).ok()).unwrap_or_default(),
                     executable: previous.is_some_and(|(_, executable)| executable),
+                    private,
                     device: device.to_owned(),
                     first_ms: record.created_ms,
                     seen_ms,

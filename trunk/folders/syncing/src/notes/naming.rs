@@ -5,7 +5,7 @@ use super::edit::Target;
 use super::note::{self, BODY, Note, PATH, TEXTS, TITLE, VAULT, assign, is_note_path, items};
 use rhizome_doc::Mutation;
 use rhizome_files::RelPath;
-use rhizome_import::{Field, note_name, note_text};
+use rhizome_import::{Field, ITEM_IN_BODY, note_name, note_text};
 use rhizome_schema::{Fields, Value};
 
 /// The checklist of a note from Google Keep.
@@ -15,7 +15,7 @@ const ITEMS: &str = "items";
 pub(super) fn free_path(
     fields: &Fields,
     id: &str,
-    mut is_taken: impl FnMut(&RelPath) -> bool,
+    is_taken: impl FnMut(&RelPath) -> bool,
 ) -> Option<RelPath> {
     let title = note::text(fields, TITLE).unwrap_or_default();
     // The console creates a note before the user types.
@@ -23,7 +23,11 @@ pub(super) fn free_path(
     if is_blank && items(fields, ITEMS).is_empty() {
         return None;
     }
-    let stem = stem(title, id);
+    numbered(&stem(title, id), is_taken)
+}
+
+/// The first of `STEM.md`, `STEM (2).md` and so on that is not taken.
+pub(super) fn numbered(stem: &str, mut is_taken: impl FnMut(&RelPath) -> bool) -> Option<RelPath> {
     let numbered = (2_u64..).map(|number| format!("{stem} ({number}).md"));
     let names = std::iter::once(format!("{stem}.md")).chain(numbered);
     names.map_while(|name| RelPath::parse(&name).ok()).find(|path| !is_taken(path))
@@ -89,11 +93,11 @@ fn has_rule(body: &str) -> bool {
     body.starts_with("---") || body.starts_with("+++")
 }
 
-/// A tag or an entry of a checklist.
+/// A tag or an entry of a checklist that the text lacks.
 fn list_item(item: &Value) -> Option<Field> {
     match item {
         Value::Text(text) => Some(Field::text(text)),
-        Value::Map(entry) => {
+        Value::Map(entry) if !entry.contains_key(ITEM_IN_BODY) => {
             let text = ("text".to_owned(), Field::text(note::text(entry, "text")?));
             let is_checked = entry.get("checked") == Some(&Value::Bool(true));
             Some(Field::Map([text, ("checked".to_owned(), Field::Bool(is_checked))].into()))

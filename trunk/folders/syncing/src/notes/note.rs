@@ -1,7 +1,7 @@
 //! A note as a Markdown file and as the fields of a document. No IO.
 
 use rhizome_doc::{FieldOp, Mutation, Op, Record};
-use rhizome_files::{Digest, NOTES, RelPath};
+use rhizome_files::{Digest, NOTES, PRIVATE_NOTE, RECEIVED_TARGETS, RelPath};
 pub(super) use rhizome_folder::notes::{is_note_path, may_be_note};
 use rhizome_import::{Field, note_fields, note_path, note_text, preview_value};
 use rhizome_schema::{DocPath, FieldPath, Fields, Value};
@@ -13,9 +13,20 @@ pub(super) const FRONT_MATTER: &str = "frontMatter";
 pub(super) const BODY: &str = "body";
 pub(super) const BYTE_ORDER_MARK: &str = "byteOrderMark";
 
-/// Marks a note that belongs to the vault, which also makes `import undo` keep it. It is `true`, or
+/// Marks a note that has a file, which also makes `import undo` keep it. It is `true`, or
 /// the title that the note's file is named after.
-pub(super) const VAULT: &str = "vault";
+pub(super) const VAULT: &str = rhizome_files::VAULT_MARK;
+
+/// The files that the targets in [`RECEIVED_TARGETS`] have led to.
+pub(super) const RECEIVED_FILES: &str = "receivedFiles";
+
+/// The linked files that are gone.
+pub(super) const LOST_ATTACHMENTS: &str = "lostAttachments";
+
+/// The fields that limit what a note publishes. Its conflict copies get them too, and an app that
+/// replaces the note does not remove them.
+pub(super) const KEPT: [&str; 4] =
+    [PRIVATE_NOTE, RECEIVED_TARGETS, RECEIVED_FILES, LOST_ATTACHMENTS];
 
 /// The fields that hold the file's text, in order.
 pub(super) const TEXTS: [&str; 2] = [FRONT_MATTER, BODY];
@@ -115,10 +126,31 @@ pub(super) fn is_of_other_file(fields: &Fields) -> bool {
 
 /// The fields of a record that is a note. Other documents in the collection are left alone.
 pub(super) fn fields_of(record: &Record) -> Option<&Fields> {
-    record.value.as_deref().filter(|fields| match fields.get(BODY) {
+    record.value.as_deref().filter(|fields| is_movable(fields))
+}
+
+/// Whether a vault can hold a document with these fields.
+pub(crate) fn is_movable(fields: &Fields) -> bool {
+    match fields.get(BODY) {
         Some(body) => matches!(body, Value::Text(_)),
         None => text(fields, PATH).is_some(),
-    })
+    }
+}
+
+/// The [`KEPT`] fields of a record.
+pub(super) fn kept(record: Option<&Record>) -> Fields {
+    let value = |name: &str| Some((name.to_owned(), record?.value.as_deref()?.get(name)?.clone()));
+    KEPT.into_iter().filter_map(value).collect()
+}
+
+pub(super) fn is_private(record: &Record) -> bool {
+    record.value.as_deref().is_some_and(|it| it.get(PRIVATE_NOTE) == Some(&Value::Bool(true)))
+}
+
+/// The mutation that changes a note's mode, if it has another.
+pub(super) fn set_private(document: &DocPath, record: &Record, private: bool) -> Option<Mutation> {
+    let ops = vec![assign(PRIVATE_NOTE, private.then_some(Value::Bool(true)))];
+    (is_private(record) != private).then(|| Mutation::update(document.clone(), ops))
 }
 
 /// The document with an id that this module derived.

@@ -4,6 +4,7 @@ use super::Vault;
 use super::conflicts::copy_of;
 use super::documents::Write;
 use super::edit::Target;
+use super::note::kept;
 use super::overlap::{Repair, count_known, latest_saves};
 use super::timeline::includes;
 use rhizome_doc::{HistoryEntry, Mutation, Record, Stamp};
@@ -25,7 +26,7 @@ impl Vault {
             let (copy, note) = copy_of(document, note, &self.notes.name(*author)?);
             let existing = self.notes.record(&copy)?;
             if existing.as_ref().is_none_or(|it| it.value.is_none()) {
-                mutations.push(self.creation(&copy, existing.as_ref(), &note, None));
+                mutations.push(self.creation(&copy, existing.as_ref(), &note, kept(Some(record))));
             }
         }
         Ok(mutations)

@@ -7,11 +7,14 @@ use super::documents::Write;
 use super::edit::{Actor, Base, Saved, Target, is_similar};
 use super::ledger::placeholder;
 use super::mtime::{FILE_TIME, mark_saved};
-use super::note::{self, BODY, DERIVED, Note, changes_text, revision};
+use super::note::{self, BODY, DERIVED, Note, RECEIVED_FILES, changes_text, items, revision};
 use rhizome_doc::{Mutation, Record};
-use rhizome_files::{FileId, Kind, Version, VersionId, derive_id};
+use rhizome_files::{
+    FileId, IN_VAULT, Kind, PRIVATE_NOTE, RECEIVED_TARGETS, Version, VersionId, derive_id,
+};
 use rhizome_folder::{Change, StoreError};
-use rhizome_schema::{DOCUMENT_BYTES_MAX, DocPath, Value};
+use rhizome_import::Embeds;
+use rhizome_schema::{DOCUMENT_BYTES_MAX, DocPath, Fields, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A note that was not saved for this long starts a new burst of saves.
@@ -66,13 +69,14 @@ impl Vault {
         self.carry_out(&mut plan)
     }
 
-    /// The mutation that creates a note, or brings a deleted one back with its other fields.
+    /// The mutation that creates a note, or brings a deleted one back with its other fields. It
+    /// also gets the `extra` ones.
     pub(super) fn creation(
         &self,
         document: &DocPath,
         record: Option<&Record>,
         note: &Note,
-        mtime_ms: Option<i64>,
+        extra: Fields,
     ) -> Mutation {
         let mut fields =
             record.and_then(|_| self.notes.before_deletion(document)).unwrap_or_default();
@@ -83,8 +87,34 @@ impl Vault {
             fields.retain(|name, _| name == note::VAULT);
             note.write_into(&mut fields);
         }
-        note::put(&mut fields, FILE_TIME, mtime_ms.map(Value::Int));
+        fields.retain(|name, _| ![FILE_TIME, PRIVATE_NOTE, IN_VAULT].contains(&name.as_str()));
+        fields.extend(extra);
+        if !self.settings.folder.holds_note(document.id(), &fields) {
+            fields.insert(IN_VAULT.to_owned(), self.settings.id());
+        }
         Mutation::set(document.clone(), fields)
+    }
+
+    /// The fields that a new note gets from its file: the time, the mode, and what a share has
+    /// added to the note that it is a copy of.
+    pub(super) fn file_fields(&self, version: &Version, note: &Note) -> Result<Fields, StoreError> {
+        let mut fields = Fields::from([(FILE_TIME.to_owned(), Value::Int(version.mtime_ms))]);
+        note::put(&mut fields, PRIVATE_NOTE, version.private.then_some(Value::Bool(true)));
+        for document in self.catalog.receivers() {
+            let Some(record) = self.notes.record(document)? else { continue };
+            let Some(other) = note::fields_of(&record) else { continue };
+            let is_received =
+                |it: &String| items(other, RECEIVED_TARGETS).contains(&it.as_str().into());
+            if Embeds::of(&note.text()).targets().iter().any(is_received)
+                && is_similar(note, &Note::of(&note.path, other))
+            {
+                for name in [RECEIVED_TARGETS, RECEIVED_FILES] {
+                    let both = [items(&fields, name), items(other, name)].concat();
+                    fields.insert(name.to_owned(), Value::Array(both));
+                }
+            }
+        }
+        Ok(fields)
     }
 
     fn carry_out(&mut self, plan: &mut Plan) -> Result<(), StoreError> {
@@ -118,7 +148,7 @@ impl Vault {
                 continue;
             };
             // A file that becomes a note is first replaced by a version, which is atomic.
-            let is_note = version.kind == Kind::File && end.is_empty();
+            let is_note = version.kind == Kind::File && end.is_empty() && !self.settings.is_off();
             let note = Note::parse(&version.path, &bytes).filter(|_| is_note);
             if let Some(note) = note {
                 let document = self.plan_save(version, note, &ended, plan)?;
@@ -136,18 +166,27 @@ impl Vault {
         }
         let mut ordinary = Change { add: Vec::new(), end };
         for version in add {
-            match version.parents.iter().find_map(|id| self.ledger.find(*id)) {
-                Some((document, state)) => {
-                    let parent = replaces(document, state.first_ms, &state.base.note);
-                    let Change { add, end } = as_own_file(version, Some(parent));
-                    ordinary.add.extend(add);
-                    ordinary.end.extend(end);
-                }
-                None => ordinary.add.push(version),
-            }
+            let Change { add, end } = self.as_ordinary(version);
+            ordinary.add.extend(add);
+            ordinary.end.extend(end);
         }
         plan.files.extend((ordinary != Change::default()).then_some(ordinary));
         Ok(())
+    }
+
+    /// The change that stores a file which is no note, but may have been one.
+    fn as_ordinary(&self, version: Version) -> Change {
+        let Some((document, state)) = version.parents.iter().find_map(|id| self.ledger.find(*id))
+        else {
+            return Change { add: vec![version], end: Vec::new() };
+        };
+        let parent = replaces(document, state.first_ms, &state.base.note);
+        // The vault was turned off after this disk last saw the note.
+        let is_released = |it: &&Version| it.file == version.file && it.parents.contains(&parent);
+        match self.files.current().find(is_released).map(|it| vec![it.id]) {
+            Some(end) => Change { add: vec![Version { parents: end.clone(), ..version }], end },
+            None => as_own_file(version, Some(parent)),
+        }
     }
 
     /// The contents of a new version, unless they are an attachment.
@@ -170,7 +209,8 @@ impl Vault {
         let Some((document, state)) = self.ledger.find(id) else { return Ok(()) };
         let (document, seen) = (document.clone(), state.base.note.clone());
         let record = self.claim(&document, plan)?;
-        let fields = record.as_ref().and_then(note::fields_of);
+        let fields = record.as_ref().filter(|it| self.holds(&document, it));
+        let fields = fields.and_then(note::fields_of);
         let is_seen = fields.is_some_and(|fields| {
             Note::of(&seen.path, fields) == seen
                 && note::stated_path(fields).and_then(Result::ok).is_none_or(|it| it == seen.path)
@@ -213,7 +253,7 @@ impl Vault {
             let path = stated.as_ref().or(self.catalog.path(&document)).unwrap_or(&note.path);
             Some((record, Note::of(path, fields)))
         });
-        let mtime_ms = Some(version.mtime_ms);
+        let admission = record.as_ref().and_then(|it| self.admission(&document, it));
         let saved = if let Some((record, current)) = &current {
             let target = Target { document: &document, record, current };
             let actor = self.budget.actor(&document, plan.now_ms, plan.own_actor);
@@ -224,21 +264,32 @@ impl Vault {
                 base.and_then(|base| target.save(&base, &note, actor, &|it| self.notes.allows(it)));
             saved.map(|saved| dated(saved, target, version.mtime_ms))
         } else {
-            let mutations = vec![self.creation(&document, record.as_ref(), &note, mtime_ms)];
+            let extra = self.file_fields(version, &note)?;
+            let mutations = vec![self.creation(&document, record.as_ref(), &note, extra)];
             Some(Saved { mutations, base: Base::plain(note.clone()) })
         };
-        let Saved { mutations, base } = match saved {
+        let Saved { mut mutations, base } = match saved {
             Some(saved) => saved,
             None => {
                 let (copy, copied) = copy_of(&document, &note, &version.device);
                 let existing = self.claim(&copy, plan)?;
                 plan.documents.insert(document.clone());
                 let is_there = existing.as_ref().is_some_and(|it| it.value.is_some());
+                let mut extra = self.file_fields(version, &note)?;
+                extra.extend(note::kept(record.as_ref()));
                 let creation =
-                    (!is_there).then(|| self.creation(&copy, existing.as_ref(), &copied, mtime_ms));
+                    (!is_there).then(|| self.creation(&copy, existing.as_ref(), &copied, extra));
                 Saved { mutations: Vec::from_iter(creation), base: Base::plain(note) }
             }
         };
+        mutations.extend(admission);
+        // A disk that has not seen the note become private must not undo that.
+        let parent = version.parents.iter().find_map(|id| self.ledger.find(*id));
+        if let Some((record, _)) = &current
+            && (version.private || parent.is_some_and(|(_, state)| state.private))
+        {
+            mutations.extend(note::set_private(&document, record, version.private));
+        }
         plan.saves.extend(Write::new(&document, record.as_ref(), mutations));
         self.ledger.begin_save(&document, version, base);
         Ok(document)
@@ -256,10 +307,14 @@ impl Vault {
         // The engine gives a file a conflict name by ending it and adding a new one.
         let mut ended = ended.iter().filter_map(|id| self.ledger.find(*id));
         let renamed = || ended.find(|(_, state)| state.base.note.texts == note.texts);
-        if let Some((document, state)) = parent.or_else(renamed) {
+        if let Some((document, state)) = parent.or_else(renamed)
+            && !self.is_elsewhere(document)?
+        {
             return Ok(Origin { document: document.clone(), base: Some(state.base.clone()) });
         }
-        if let Some(document) = self.catalog.of_file(version.file).cloned() {
+        if let Some(document) = self.catalog.of_file(version.file).cloned()
+            && !self.is_elsewhere(&document)?
+        {
             let parent = version.parents.first().map(|id| self.files.find(*id)).transpose()?;
             let before = parent.flatten().map(|it| self.files.read_note(&it)).transpose()?;
             return Ok(Origin { document, base: before.flatten().map(Base::plain) });
@@ -276,9 +331,9 @@ impl Vault {
             && version.size > 0
             && version.parents.is_empty()
             && self.catalog.of_file(shared).is_none()
-            && !plan.documents.contains(&self.notes.document(shared));
+            && !plan.documents.contains(&self.settings.document(shared));
         Ok(Origin {
-            document: self.notes.document(if is_shared { shared } else { version.file }),
+            document: self.document_for(if is_shared { shared } else { version.file })?,
             base: None,
         })
     }
@@ -291,7 +346,7 @@ impl Vault {
         claimed: &BTreeSet<DocPath>,
     ) -> Result<Option<(DocPath, Base)>, StoreError> {
         let Some(document) = self.catalog.at(&note.path).find(|it| !claimed.contains(it)) else {
-            return Ok(None);
+            return self.adopt_outside(note, mtime_ms, claimed);
         };
         Ok(self.notes.record(document)?.and_then(|record| {
             let current = &self.catalog.note(document, &record)?;

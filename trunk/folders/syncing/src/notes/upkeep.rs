@@ -1,7 +1,9 @@
 //! From the notes to the engine: prepares each changed note for its file, and records its state.
 
 use super::Vault;
-use super::attachments::{linked_entry, own_attachments, relink, versions_named};
+use super::attachments::{
+    ATTACHMENTS, linked_entry, linked_version, own_attachments, relink, versions_named,
+};
 use super::catalog::Linking;
 use super::conflicts::{copy_of, is_lost_text, settle};
 use super::conversion::{as_own_file, replaces};
@@ -9,12 +11,13 @@ use super::documents::Write;
 use super::edit::{Target, removes_much};
 use super::ledger::{State, has_landed};
 use super::naming::{self, free_path, is_retitled, rank};
-use super::note::{self, Note, PATH, VAULT, assign};
+use super::note::{self, LOST_ATTACHMENTS, Note, PATH, VAULT, assign, items};
 use super::saving::dated;
+use super::targets::{self, Tie};
 use crate::conflicts::Conflicts;
 use crate::store::has_conflict_name;
 use rhizome_doc::{Mutation, Record};
-use rhizome_files::{FileId, RelPath, Version, VersionId};
+use rhizome_files::{FileId, IN_VAULT, RelPath, Version, VersionId};
 use rhizome_folder::{Change, StoreError};
 use rhizome_home::blocking::lock;
 use rhizome_home::clock;
@@ -22,8 +25,8 @@ use rhizome_import::Embeds;
 use rhizome_schema::{DocPath, Fields, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A note needs a pass each to be repaired, settled, named, separated from another note and linked.
-const PASSES_MAX: usize = 8;
+/// A note needs a pass each to be repaired, settled, received, named, separated and linked.
+const PASSES_MAX: usize = 10;
 
 /// How often an ordinary file can have changed since it replaced a note, and still give way to it.
 const ANCESTORS_MAX: usize = 1_000;
@@ -43,12 +46,17 @@ struct Pass {
 }
 
 impl Vault {
-    /// Reads the dirty notes, and turns Markdown versions into notes.
+    /// Reads the dirty notes, and turns Markdown versions into notes, or the reverse.
     pub(super) fn refresh(&mut self) -> Result<(), StoreError> {
         self.read_dirty(&BTreeSet::new())?;
-        let replaced = self.absorb()?;
-        if !replaced.is_empty() {
-            self.read_dirty(&replaced)?;
+        if self.settings.is_off() {
+            self.release()?;
+            self.read_dirty(&BTreeSet::new())?;
+        } else {
+            let replaced = self.absorb()?;
+            if !replaced.is_empty() {
+                self.read_dirty(&replaced)?;
+            }
         }
         if self.separate_files()? {
             self.read_dirty(&BTreeSet::new())?;
@@ -101,7 +109,8 @@ impl Vault {
         }
         for (document, record) in &records {
             let is_required = replaced.contains(document) || contested.contains(document);
-            let replaced = self.record_state(document, record.as_ref())?.filter(|_| may_write);
+            let replaced = self.record_state(document, record.as_ref())?;
+            let replaced = replaced.filter(|_| may_write && !self.settings.is_off());
             if let Some((replaced, record)) = replaced.zip(record.as_ref()) {
                 let new = self.catalog.note(document, record);
                 let is_required =
@@ -122,9 +131,15 @@ impl Vault {
         // Before the note is written again, because that could hide whether a save arrived.
         self.ledger
             .end_saves(document, |base| record.as_ref().is_some_and(|it| has_landed(base, it)));
-        let last = self.ledger.newest(document).map(|state| &state.base.note.path);
-        self.catalog.update(document, record.as_ref(), last);
         self.notes.watch(document, record.as_ref());
+        let fields = record.as_ref().and_then(note::fields_of);
+        let path = fields.and_then(note::stated_path).and_then(Result::ok);
+        let is_outside =
+            record.as_ref().is_some_and(|it| it.value.is_some() && !self.holds(document, it));
+        self.outside.place(document, path.filter(|_| is_outside));
+        let record = record.and_then(|record| self.view(document, record));
+        let last = self.ledger.newest(document).map(|state| &state.base.note.path);
+        self.catalog.update(document, record.as_ref().filter(|_| !is_outside), last);
         Ok(record)
     }
 
@@ -157,6 +172,10 @@ impl Vault {
         }
         if may_write && mutations.is_empty() && !record.conflicts.is_empty() {
             mutations = self.settle(document, record, pass)?;
+        }
+        if let Some(fields) = note::fields_of(record).filter(|_| may_write && mutations.is_empty())
+        {
+            mutations = self.receive(document, record, fields)?;
         }
         if let Some(fields) = note::fields_of(record).filter(|_| mutations.is_empty()) {
             mutations = self.name(document, record, fields, may_write);
@@ -197,7 +216,7 @@ impl Vault {
         let mut mutations = Vec::new();
         for (copy, note) in settlement.copies {
             if self.notes.record(&copy)?.is_none() {
-                mutations.push(self.creation(&copy, None, &note, None));
+                mutations.push(self.creation(&copy, None, &note, note::kept(Some(record))));
                 pass.next.insert(copy);
             }
         }
@@ -216,6 +235,7 @@ impl Vault {
         let update =
             |ops| Vec::from_iter(may_write.then(|| Mutation::update(document.clone(), ops)));
         let mark = assign(VAULT, Some(Value::Bool(true)));
+        let is_moved = !self.ledger.has_file(document) && fields.contains_key(IN_VAULT);
         let is_new = match (note::stated_path(fields), self.ledger.newest(document)) {
             (Some(Ok(path)), _) if may_write && is_retitled(fields, document.id(), &path) => false,
             (Some(Ok(_)), known) if !fields.contains_key(VAULT) => {
@@ -226,7 +246,9 @@ impl Vault {
             }
             (Some(_), _) => return Vec::new(),
             // An app replaced the whole document, which keeps its file.
-            (None, Some(state)) if !self.catalog.is_taken(&state.base.note.path, document) => {
+            (None, Some(state))
+                if !is_moved && !self.catalog.is_taken(&state.base.note.path, document) =>
+            {
                 return update(vec![
                     assign(PATH, Some(state.base.note.path.as_str().into())),
                     mark,
@@ -324,27 +346,50 @@ impl Vault {
     fn link(&mut self, target: Target<'_>, fields: &Fields) -> Result<Vec<Mutation>, StoreError> {
         let Target { document, current, .. } = target;
         let (embeds, named) = (Embeds::of(&current.text()), versions_named(document, fields));
-        if embeds.is_empty() && named.is_empty() {
+        if embeds.is_empty() && named.is_empty() && !fields.contains_key(LOST_ATTACHMENTS) {
             return Ok(Vec::new());
         }
         let mut known = Vec::new();
         for &id in &named {
             known.extend(self.files.is_known(id)?.then_some(id));
         }
-        let links = self.files.links(&current.path, &embeds);
-        let entries =
-            links.iter().filter_map(|(target, id)| linked_entry(target, self.files.get(*id)?));
-        let mutations = relink(document, fields, &Vec::from_iter(entries), &known);
-        let links = (known == named).then_some(links);
+        let (ties, found) = (self.ties(fields, &known)?, self.files.links(&current.path, &embeds));
+        let follow = |(target, id): &(String, VersionId)| {
+            let found = self.files.get(*id)?;
+            let file = match ties.iter().find(|tie| tie.target == *target) {
+                Some(tie) => tie.follow(found, |file| self.files.linkable(file))?,
+                None => found,
+            };
+            Some((target.clone(), file))
+        };
+        let links = Vec::from_iter(found.iter().filter_map(follow));
+        let entries = links.iter().filter_map(|(target, file)| linked_entry(target, file));
+        let mut mutations = relink(document, fields, &Vec::from_iter(entries), &known);
+        let ops = targets::record(fields, &embeds.targets(), &ties, &links);
+        mutations.extend((!ops.is_empty()).then(|| Mutation::update(document.clone(), ops)));
+        let is_by_name = links.iter().map(|(_, it)| it.id).eq(found.iter().map(|(_, id)| *id));
+        let links = (known == named && is_by_name).then_some(found);
         self.catalog.set_linking(document, Linking { embeds, links });
         Ok(mutations)
+    }
+
+    /// The files that a note's targets have led to, as far as their versions are `known`.
+    fn ties(&mut self, fields: &Fields, known: &[VersionId]) -> Result<Vec<Tie>, StoreError> {
+        let mut ties = Vec::new();
+        for entry in items(fields, ATTACHMENTS) {
+            if let Some(id) = linked_version(entry).filter(|id| known.contains(id)) {
+                ties.extend(Tie::read(entry, self.files.find(id)?.as_ref()));
+            }
+        }
+        ties.extend(items(fields, LOST_ATTACHMENTS).iter().filter_map(|it| Tie::read(it, None)));
+        Ok(ties)
     }
 
     /// Separates notes from the ordinary files that have their path or file id, in the same way on
     /// every device. Returns whether there were any.
     fn separate_files(&mut self) -> Result<bool, StoreError> {
         let mut colliding = self.colliding();
-        colliding.retain(|version| !self.files.is_pending_note(version.id));
+        colliding.retain(|it| self.settings.is_off() || !self.files.is_pending_note(it.id));
         if colliding.is_empty() || !self.notes.may_write()? {
             return Ok(false);
         }
@@ -418,30 +463,39 @@ impl Vault {
     /// restore, an upload, a rename, or a folder that became a vault. Returns their notes.
     fn absorb(&mut self) -> Result<BTreeSet<DocPath>, StoreError> {
         let arrived = self.files.arrived_notes()?;
-        if arrived.is_empty() || !self.notes.may_write()? {
+        if arrived.is_empty() || !self.may_convert()? {
             return Ok(BTreeSet::new());
         }
         let (mut writes, mut absorbed) = (Vec::new(), BTreeMap::new());
         for (version, note) in arrived {
-            let document = self.catalog.of_file(version.file).cloned();
-            let document = document.unwrap_or_else(|| self.notes.document(version.file));
+            let own = self.catalog.of_file(version.file).cloned();
+            if own.is_none()
+                && let Some(write) = self.absorb_outside(&version, &note)?
+                && !absorbed.contains_key(&write.document)
+            {
+                absorbed.insert(write.document.clone(), version.id);
+                writes.push(write);
+                continue;
+            }
+            let document = own.map_or_else(|| self.document_for(version.file), Ok)?;
             // Of concurrent versions of one file, each further one becomes a note of its own.
             let document = match absorbed.contains_key(&document) {
-                true => self.notes.document(FileId::split_from(version.id)),
+                true => self.document_for(FileId::split_from(version.id))?,
                 false => document,
             };
             let record = self.notes.record(&document)?;
             let current =
                 record.as_ref().and_then(|it| Some((it, self.catalog.note(&document, it)?)));
-            let mutations = match &current {
-                Some((record, current)) => {
-                    let target = Target { document: &document, record, current };
-                    let saved = target.replace(&note, &|it| self.notes.allows(it));
-                    dated(saved, target, version.mtime_ms).mutations
-                }
-                None => {
-                    vec![self.creation(&document, record.as_ref(), &note, Some(version.mtime_ms))]
-                }
+            let mutations = if let Some((record, current)) = &current {
+                let target = Target { document: &document, record, current };
+                let saved = target.replace(&note, &|it| self.notes.allows(it));
+                let mut mutations = dated(saved, target, version.mtime_ms).mutations;
+                let mode = note::set_private(&document, record, true);
+                mutations.extend(mode.filter(|_| version.private));
+                mutations
+            } else {
+                let extra = self.file_fields(&version, &note)?;
+                vec![self.creation(&document, record.as_ref(), &note, extra)]
             };
             writes.extend(Write::new(&document, record.as_ref(), mutations));
             absorbed.insert(document, version.id);

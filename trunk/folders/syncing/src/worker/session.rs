@@ -4,11 +4,11 @@ use super::meter::Meter;
 use super::{Inbox, Worker, disk_warning};
 use crate::list::{Entry, STATE_DIRECTORY};
 use crate::mode;
-use crate::notes::{Vault, VaultWatch};
+use crate::notes::{Vault, VaultSettings, VaultWatch};
 use crate::store::{Condition, ConflictCopies, Contents, PodStore, Recovery};
 use rhizome_api::{ApiError, Problem};
 use rhizome_directory::Directory;
-use rhizome_files::{Folder, FolderId, KEEP_DAYS_DEFAULT, NoteScope, RelPath};
+use rhizome_files::{Folder, FolderId, KEEP_DAYS_DEFAULT, RelPath};
 use rhizome_folder::{Config, Engine, Limits, Observer, Progress, Report, Store};
 use rhizome_handlers::files::{save_folder, stored_folder};
 use rhizome_home::blocking::lock;
@@ -35,8 +35,7 @@ pub(super) struct Session {
     directory: Directory,
     dir: PathBuf,
     store: OpenStore,
-    /// The notes that it syncs, if it is a vault.
-    scope: Option<NoteScope>,
+    vault: Option<VaultSettings>,
     is_read_only: bool,
     meter: Meter,
     next_ms: u64,
@@ -85,26 +84,26 @@ pub(crate) fn config(entry: &Entry, folder: &Folder, condition: &Condition) -> C
 pub(super) fn prepare(
     replica: &Identity,
     entry: &Entry,
-) -> Result<(Config, Option<NoteScope>), ApiError> {
+) -> Result<(Config, Option<VaultSettings>), ApiError> {
     let runtime = runtime::Handle::current();
     let condition = runtime.block_on(Condition::of(replica))?;
     let stored = stored_folder(replica, entry.id())?;
     let mut folder = stored.clone().unwrap_or_else(|| entry.new_folder());
-    folder.notes |= entry.notes;
+    folder.notes |= entry.notes && !folder.is_former_vault();
     folder.separate_notes |= entry.separate_notes;
     mode::check_folder(entry, &folder)?;
     let may_write = condition.pause.is_none() && !condition.is_read_only && !folder.is_deleted();
     if stored.as_ref() != Some(&folder) && may_write {
         runtime.block_on(save_folder(replica, &folder))?;
     }
-    Ok((config(entry, &folder, &condition), folder.note_scope()))
+    Ok((config(entry, &folder, &condition), VaultSettings::of(&folder, &entry.dir)))
 }
 
 /// Opens a folder's store. Without `notes_file`, a vault writes nothing.
 pub(crate) fn open_store(
     replica: &Arc<Identity>,
     folder: FolderId,
-    scope: Option<NoteScope>,
+    settings: Option<VaultSettings>,
     wake: &Arc<Notify>,
     notes_file: Option<PathBuf>,
 ) -> Result<OpenStore, ApiError> {
@@ -113,8 +112,8 @@ pub(crate) fn open_store(
     let (contents, conflict_copies) = (own.contents(), own.conflict_copies());
     let mut store: Box<dyn Store + Send> = Box::new(own);
     let mut vault = None;
-    if let Some(scope) = scope {
-        let opened = Vault::open(replica, scope, runtime, Arc::clone(wake), store, notes_file)?;
+    if let Some(settings) = settings {
+        let opened = Vault::open(replica, settings, runtime, Arc::clone(wake), store, notes_file)?;
         vault = Some(opened.watch());
         store = Box::new(opened);
     }
@@ -128,7 +127,7 @@ impl Session {
         entry: &Entry,
         replica: Arc<Identity>,
         config: Config,
-        scope: Option<NoteScope>,
+        vault: Option<VaultSettings>,
     ) -> Result<Self, ApiError> {
         let states = node.dir().join(STATE_DIRECTORY);
         rhizome_store::create_private_folder(&states).map_err(|error| {
@@ -136,7 +135,7 @@ impl Session {
             ApiError::new(Problem::of_unwritten(&error), message).caused_by(&error)
         })?;
         let notes_file = Some(entry.key.notes_file(node.dir()));
-        let store = open_store(&replica, config.folder, scope, &worker.wake, notes_file)?;
+        let store = open_store(&replica, config.folder, vault.clone(), &worker.wake, notes_file)?;
         let mut directory = entry.directory(node.dir());
         let wake = Arc::clone(&worker.wake);
         directory.watch(move || wake.notify_one());
@@ -152,7 +151,7 @@ impl Session {
             directory,
             dir: entry.dir.clone(),
             store,
-            scope,
+            vault,
             is_read_only: entry.read_only,
             meter: Meter::default(),
             next_ms: 0,
@@ -160,9 +159,14 @@ impl Session {
     }
 
     /// Whether it can continue with this replica and these settings.
-    pub fn suits(&self, replica: &Arc<Identity>, entry: &Entry, scope: Option<NoteScope>) -> bool {
+    pub fn suits(
+        &self,
+        replica: &Arc<Identity>,
+        entry: &Entry,
+        vault: Option<&VaultSettings>,
+    ) -> bool {
         Arc::ptr_eq(&self.replica, replica)
-            && (self.scope, self.is_read_only) == (scope, entry.read_only)
+            && (self.vault.as_ref(), self.is_read_only) == (vault, entry.read_only)
     }
 
     pub const fn replica(&self) -> &Arc<Identity> {
