@@ -17,7 +17,7 @@ const { values } = parseArgs({ options });
 
 const SOURCES = {
   seed: (seed) => generate(seed, Number(values.steps ?? 25)),
-  sharing: (seed) => generateSharing(seed, Number(values.steps ?? 14)),
+  sharing: (seed) => generateSharing(seed, Number(values.steps ?? 10)),
   script: (path) => linesOf(readFileSync(path, 'utf8')),
 };
 const [chosen, ...others] = Object.keys(SOURCES).filter((name) => name in values);

@@ -22,6 +22,9 @@ import { posix } from 'node:path';
 /** Any approved version of it may be served, or none. @param {Item} item */
 const lagging = (item) => ({ ...item, isDue: false, mayLag: true });
 
+/** A file that is deleted and created again looks exactly like an editor's save. @param {Entry} file */
+const isReplaced = ({ isDeleted, successors }) => isDeleted && successors.length > 0;
+
 export class Approval {
   /** Whether the pod has cause to stop following, and to ask the owner. */
   mayAsk = false;
@@ -59,7 +62,7 @@ export class Approval {
     this.mayAsk ||= watched.some(({ isDeleted, successors }) => isDeleted || successors.length > 0);
     if (this.#state === 'frozen' || this.#terms.snapshot) return;
     if (this.#isCollection) this.#items = this.#members();
-    else if (this.#terms.follow) this.#items = this.#items.flatMap((item) => this.#followed(item));
+    else if (this.#terms.follow) this.#items = this.#items.map((item, at) => this.#followed(item, at === 0));
     this.#record();
   }
 
@@ -144,26 +147,25 @@ export class Approval {
       if (this.#terms.snapshot) return this.#mayLeave(file) ? [item] : optional;
       if (members) {
         const now = members.get(file);
-        if (!now) return [];
+        if (!now) return isReplaced(file) && file.heirs.some((it) => members.has(it)) ? optional : [];
         return now.version === version && now.path === item.path ? [item] : optional;
       }
-      if (this.#isGone(file) || this.#isGone(this.#items[0].file)) return [];
+      const needed = [file, this.#items[0].file];
+      if (needed.some((it) => this.#isGone(it))) return [];
+      if (needed.some(isReplaced)) return optional;
       const isAtHome = (it) => this.#tree.reasonsToWithhold(it).some((why) => !this.#terms.include.includes(why));
-      if (!isAtHome(file) && !isAtHome(this.#items[0].file)) return [item];
-      if (this.#mayLeave(file) && this.#mayLeave(this.#items[0].file)) return optional;
+      if (!needed.some(isAtHome)) return [item];
+      if (needed.every((it) => this.#mayLeave(it))) return optional;
       return this.#terms.follow ? [] : optional;
     });
   }
 
-  /**
-   * A file that was deleted and created again looks exactly like an editor's save, so its successor
-   * may be served.
-   */
-  #followed(item) {
-    const { file } = item;
-    const [saved] = file.isDeleted ? file.successors : [];
-    if (saved) return this.#followed({ ...item, file: saved, isDue: false });
-    return [this.#mayLeave(file) ? { ...item, version: file.version } : item];
+  /** The edits of an attachment may follow, but need not. */
+  #followed(item, isSource) {
+    const { file, version } = item;
+    if (isSource && isReplaced(file)) return this.#followed({ ...item, file: file.successors[0], isDue: false }, true);
+    if (version === file.version || !this.#mayLeave(file)) return item;
+    return { ...(isSource ? item : lagging(item)), version: file.version };
   }
 
   #members() {
@@ -196,6 +198,7 @@ export class Approval {
 
   /** The pod does not learn that an ignored file was deleted. */
   #isGone(file) {
+    if (isReplaced(file)) return this.#isGone(file.successors[0]);
     return file.isDeleted && !this.#tree.ignored.has(file.name);
   }
 

@@ -54,13 +54,18 @@ export async function createLink(world, pod, source, terms = {}) {
 export async function updateLink(world, pod, outlet) {
   await prepare(world, pod, outlet);
   const { approval } = outlet;
-  const { code, data, report } = await attempt(pod, 'link update', outlet.id);
-  if (code !== 0 && approval.mayAsk && !approval.isFrozen) return `refused with ${code}`;
+  let { code, data, report } = await attempt(pod, 'link update', outlet.id);
+  // A snapshot does not follow renames, and a pod that has lost the source asks for its path.
+  const heir = approval.source.heirs?.find(({ isDeleted }) => !isDeleted);
+  if (code !== 0 && heir && (approval.mayAsk || approval.terms.snapshot)) {
+    const flags = approval.terms.include.flatMap((kind) => ['--include', kind]);
+    ({ code, data, report } = await attempt(pod, 'link update', outlet.id, pathOn(pod, heir), ...flags));
+  }
   if (code !== 0) throw new Error(report);
   const { link: { id, url, source: shown }, list: { files } } = data;
   const paths = files.map(({ path }) => path);
   const isListed = await listedIn(world, url, paths);
-  const isShown = (it) => (it.isDirectory ? it.path === shown.path : isListed(it));
+  const isShown = (it) => !it.isDeleted && (it.isDirectory ? it.path === shown.path : isListed(it));
   const source = approval.source.heirs?.find(isShown) ?? approval.source;
   if (id === outlet.id) {
     // A removed device knows the key, so the link may get nothing new at this address.

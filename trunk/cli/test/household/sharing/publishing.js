@@ -54,7 +54,7 @@ const isVaultNote = ({ tree }, entry) => tree.isVault && SOURCES.note(entry);
 /** Updates a link, or shares a path again. It prefers one that may have a question. @param {World} world */
 export function update(world, { pod, which = 0 }) {
   const heirsOf = ({ approval: { source } }) => source.heirs?.filter(({ isDeleted }) => !isDeleted) ?? [];
-  const isFit = (it) => isOpen(it) && (it.approval.source.photos || heirsOf(it).length > 0) &&
+  const isFit = (it) => isOpen(it) && [...(it.approval.source.photos ?? heirsOf(it))].some((entry) => isPlain(world, entry)) &&
     heirsOf(it).every((entry) => isPlain(world, entry) && (it.url || !isVaultNote(world, entry)));
   const outlet = chooseOutlet(world, which, (it) => isFit(it) && it.approval.mayAsk) ?? chooseOutlet(world, which, isFit);
   if (!outlet) return undefined;
