@@ -25,6 +25,8 @@ for (const release of releasesSince('aaf5e505')) {
     await ben.stop();
     const home = await recording.start('home');
     await home.run('folder', 'wait');
+    // `Trip/ü` is a private directory, so the withdrawal of its file waits for the host.
+    expected.home.shares.find(({ title }) => title === 'Trip').state = 'waiting';
     await passes('Ana has everything', async () => assertContains(await readOwner(home), expected.home));
     await home.stop();
 
@@ -55,6 +57,7 @@ async function assertFollows(recording, home, ben) {
 
   const edited = sha256('by train\n');
   links.directory.served.files['route.txt'].sha256 = edited;
+  for (const served of [links.directory.served.files, files.Trip]) delete served['ü/empty'];
   await eventually(() => readLink(links.directory), links.directory.served);
   await eventually(() => readFolder(ben, 'Trip', space), { ...files.Trip, 'route.txt': edited });
   await eventually(() => readFileSync(recording.path('Vault/Soup.md'), 'utf8'), `${SOUP}pepper\n`);

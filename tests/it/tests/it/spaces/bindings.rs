@@ -67,7 +67,12 @@ async fn attachments_and_listeners_follow_a_binding() {
         let [note, diary] =
             ["notes", "diary"].map(|at| db.collection::<Json>(at).unwrap().doc(name).unwrap());
         let mut listener = note.watch().await.unwrap();
-        space.bind(&app, "notes").await.unwrap();
+        let bound = space.bind(&app, "notes").await.unwrap();
+        // The space has notes already, so Ben's own needs his approval.
+        assert_eq!(bound.withheld.len(), usize::from(name == "ben"));
+        if let Some(digest) = bound.digest {
+            assert_eq!(space.bind_approved(&app, "notes", &digest).await.unwrap().changed, 1);
+        }
         write(&ana, name, "hello");
         let arrives = async { while listener.next().await.unwrap().is_none() {} };
         tokio::time::timeout(PATIENCE, arrives).await.unwrap();

@@ -32,9 +32,7 @@ pub(super) async fn turn(
     if title.is_none() && file.is_none() {
         return Ok(Progress::Done);
     }
-    if !is_in_charge {
-        return Ok(Progress::Awaited(format!("{title:?} {file:?}")));
-    }
+    let work = format!("{title:?} {file:?}");
     let record = json!({
         "title": title.as_ref().unwrap_or(&share.title),
         "file": file.or(share.file.as_deref()),
@@ -44,6 +42,9 @@ pub(super) async fn turn(
     let changes = [("title", title, &shared.title), ("path", path, &shared.path)];
     let changes = changes.into_iter().filter(|(_, new, old)| new.is_some() && new != *old);
     let changes = Vec::from_iter(changes.map(|(name, new, _)| (name.to_owned(), json!(new))));
+    if !is_in_charge {
+        return Ok(if changes.is_empty() { Progress::Done } else { Progress::Awaited(work) });
+    }
     if !changes.is_empty() {
         let mutation = rhizome_request::update(sides[1].1, &changes.into_iter().collect())?;
         writes::save(&**sides[1].0, DEFAULT_APP, &Batch::new(vec![mutation])).await?;
