@@ -6,6 +6,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { lines } from '../../../sdk/js/test/support/api.js';
 import { readDirectory } from '../../cli/test/household/areas.js';
 import { pdf } from '../../cli/test/media.js';
 import { Tab, skip } from './browser.js';
@@ -214,7 +215,7 @@ async function update({ ana, vault, visitors: [ben] }) {
   const edit = (text) => writeFileSync(join(vault, 'Notes/Budget.md'), HIDDEN['Notes/Budget.md'].replace('Train', text));
   edit('Plane');
   await ana.go('Links');
-  const form = await ana.openDialog('Update the link to Budget');
+  const form = await ana.openDialog('Update link: Budget', 'Update the link to Budget');
   await form.sees('Changed:');
   await ben.page.reload();
   await ben.sees('Train');
@@ -233,8 +234,8 @@ async function update({ ana, vault, visitors: [ben] }) {
 async function severalNotes({ pod, visitors: [ben] }) {
   const { documents } = await pod.ask('data.query', { collection: 'notes' });
   const notes = documents.filter(({ fields }) => /^Notes\/[AB]\//.test(fields.path)).map(({ path }) => ({ note: path }));
-  const { link } = await pod.run('api', 'link.create', JSON.stringify({ source: { kind: 'notes', notes, title: 'Lists' } }));
-  await ben.page.goto(link.url);
+  const response = await Array.fromAsync(lines(pod.dir, 'link.create', { source: { kind: 'notes', notes, title: 'Lists' } }));
+  await ben.page.goto(response.at(-1).data.link.url);
   await ben.sees('4 files');
   for (const [note, text] of [['First.md', 'apples'], ['Second.md', 'bread']]) {
     await ben.click(note, 'list.txt');
@@ -254,8 +255,8 @@ async function question({ ana, pod, vault, visitors: [ben] }) {
   await ana.go('Links');
   await ana.sees('Nothing new is published');
   await ana.audit('links-question');
-  await ana.confirm('Update the link to scan.txt', 'Update the link to scan.txt', 'Update link');
-  await ana.control('Update the link to scan.txt').waitFor({ state: 'detached' });
+  await ana.confirm('Update link: scan.txt', 'Update the link to scan.txt', 'Update link');
+  await ana.control('Update link: scan.txt').waitFor({ state: 'detached' });
   await ben.page.goto(link.url);
   await ben.sees('diagnosis');
 }

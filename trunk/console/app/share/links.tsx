@@ -87,7 +87,7 @@ function LinkRow({ link, reload }: { link: Link; reload(): Promise<void> }) {
     <>
       <Row icon="links" title={title} detail={facts.filter(Boolean).join(' · ')}>
         <Badge tone={tone}>{state}</Badge>
-        {mayUpdate && <Button label={`Update the link to ${title}`} onClick={() => updateLink(context, link, reload)}>Update link</Button>}
+        {mayUpdate && <Button label={`Update link: ${title}`} onClick={() => updateLink(context, link, reload)}>Update link</Button>}
         {url && link.state !== 'expired' && <Button label={`Copy the link to ${title}`} onClick={() => copyLink(url)}>Copy</Button>}
         {link.state !== 'expired' && <Button label={`Revoke the link to ${title}`} onClick={revoke}>Revoke</Button>}
       </Row>
