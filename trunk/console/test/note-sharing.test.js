@@ -38,6 +38,7 @@ test('notes are shared as approved, and return whole', { skip: skip || skipHttps
   await pod.run('folder', 'wait', 'Vault');
   const browser = await launchFor(t, host);
   const [ana, visitor] = [await Tab.open(browser, pod), await newPhone(t, browser, { 'pods.test': host.port })];
+  const bensTab = await Tab.open(browser, ben);
   const read = (name) => readFile(join(vault, name), 'utf8').catch(() => undefined);
   const fileIs = (name, text) => until(`${name} is ${text}`, async () => (await read(name)) === text);
   const fileHas = (name, text) => until(`${name} has ${text}`, async () => (await read(name))?.includes(text));
@@ -45,8 +46,8 @@ test('notes are shared as approved, and return whole', { skip: skip || skipHttps
     ...[joinAndLeaveVault, keepImports, approve, stayLinked, followName, approveLater, linkFolder],
     ...[stopSharing, keepLink, leaveCommentsBehind, holdLaterComments, deleteBoth, removeMember],
   ];
-  await runSteps(t, steps, { browser, pod, ben, ana, visitor, vault, read, fileIs, fileHas });
-  assert.deepEqual([...ana.errors, ...visitor.errors], []);
+  await runSteps(t, steps, { pod, ben, bensTab, ana, visitor, vault, read, fileIs, fileHas });
+  assert.deepEqual([...ana.errors, ...bensTab.errors, ...visitor.errors], []);
 });
 
 const shared = async (ben) => (await ben.ask('data.query', { space: 'Family', collection: 'notes' })).documents;
@@ -146,7 +147,7 @@ async function keepImports({ ana, pod }) {
   await openNote(ana, /^Old groceries/);
 }
 
-async function approve({ ana, ben, read }) {
+async function approve({ ana, ben, bensTab, read }) {
   await openNote(ana, /^Plan/);
   const form = await shareForm(ana, 'Plan');
   for (const text of ['hut.jpg (', 'map.svg (', 'pin.txt (private)', 'is shared whole']) await form.sees(text);
@@ -157,14 +158,14 @@ async function approve({ ana, ben, read }) {
   await form.root.getByText('is shared whole').waitFor({ state: 'detached' });
   await share(ana, form);
 
-  const { path, fields } = await sharedNote(ben, 'Plan');
+  const { fields } = await sharedNote(ben, 'Plan');
   assert.equal(fields.body, PLAN);
   assert.doesNotMatch(JSON.stringify(fields), /SECRET/i);
   assert.deepEqual(fields.attachments.map(({ name }) => name).sort(), ['hut.jpg', 'map.svg']);
-  const to = await folderWith('saved');
-  await until('Ben has the files', async () => (await ben.ask('file.save', { space: 'Family', path, to })).files === 2);
-  const saved = (await readdir(to, { recursive: true })).find((name) => name.endsWith('hut.jpg'));
-  assert.deepEqual([PHOTO, await readFile(join(to, saved))].map((it) => it.includes('Zermatt')), [true, false]);
+  await openNote(bensTab, /^Plan/);
+  const saved = await readFile(await bensTab.download('Download hut.jpg'));
+  assert.deepEqual([PHOTO, saved].map((it) => it.includes('Zermatt')), [true, false]);
+  await bensTab.go('Home');
   assert.equal(await read('Trip/Plan.md'), VAULT['Trip/Plan.md']);
 }
 
@@ -300,14 +301,13 @@ async function deleteBoth({ ana, ben, fileIs, fileHas }) {
   assert.equal(await ana.control(/^Memo/).count(), 0);
 }
 
-async function removeMember({ browser, ana, ben, pod }) {
+async function removeMember({ ana, ben, bensTab: tab, pod }) {
   await openNote(ana, /^Hike/);
   const form = await shareForm(ana, 'Hike');
   await form.field('Include the hidden comments in notes').check();
   await form.root.getByText('is shared whole').waitFor({ state: 'detached' });
   await share(ana, form);
   const { path } = await sharedNote(ben, 'Hike');
-  const tab = await Tab.open(browser, ben);
   await openNote(tab, /^Hike/);
   const question = await tab.openDialog('Delete note', 'Delete Hike?');
   await question.sees('keeps their private original');
@@ -325,7 +325,6 @@ async function removeMember({ browser, ana, ben, pod }) {
   assert.deepEqual(own.map(names), [names(left)]);
   for (const title of [/^Hike \(my copy\)/, /^Hike.*Shared · Family/s]) {
     await openNote(tab, title);
-    assert.equal(await readFile(await tab.download('Download booking.txt'), 'utf8'), ATTACHED['booking.txt']);
+    assert.equal(await readFile(await tab.download(/^Download .*booking.txt/), 'utf8'), ATTACHED['booking.txt']);
   }
-  assert.deepEqual(tab.errors, []);
 }
