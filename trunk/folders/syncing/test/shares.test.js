@@ -66,7 +66,7 @@ test('files and notes are shared in place', async (t) => {
   const world = { host, ana, second, ben, id, vault, papers, trip, bens, shares, state };
   const ofTrip = [share, follow, aDeletedCopyStaysDeleted, aRenamedDirectory, anotherPodTakesOver, aStaleCopy, sharedAgain];
   const ofOthers = [aLaterDirectory, aReusedFileName, namesakes, withheldFiles, aNewVault, aRecordOfVersion1];
-  const endings = [aNote, aFullQuota, withdraw, aLaterMember, stop, aBinding, loseAccess];
+  const endings = [aNote, withdraw, aFullQuota, aLaterMember, stop, aBinding, loseAccess];
   await runSteps(t, [...ofTrip, ...ofOthers, ...endings], world, t);
 });
 
