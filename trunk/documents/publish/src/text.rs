@@ -28,9 +28,26 @@ pub fn visible(text: &[u8], include: &[Include]) -> Vec<u8> {
     }
     match include.contains(&Include::Comments) {
         true => kept.extend(body),
-        false => without_comments(body, &mut kept),
+        false => each_token(body, |token, is_comment| {
+            if !is_comment {
+                kept.extend(token);
+            }
+        }),
     }
     kept
+}
+
+/// The parts that [`visible`] can remove, each with the choice that keeps it.
+#[must_use]
+pub fn hidden(text: &[u8]) -> Vec<(Include, &[u8])> {
+    let body = text.strip_prefix(BYTE_ORDER_MARK).unwrap_or(text);
+    let (front_matter, body) = body.split_at(front_matter_bytes(body));
+    let mut parts = vec![(Include::Properties, front_matter)];
+    each_token(body, |token, is_comment| {
+        parts.extend(is_comment.then_some((Include::Comments, token)));
+    });
+    parts.retain(|(_, part)| !part.is_empty());
+    parts
 }
 
 /// Whether the text links to or embeds `target`. A mention in prose does not count.
@@ -73,17 +90,15 @@ fn front_matter_bytes(text: &[u8]) -> usize {
     0
 }
 
-/// Copies from left to right, so that code protects a comment marker and a comment hides code.
-fn without_comments(text: &[u8], kept: &mut Vec<u8>) {
+/// Reads from left to right, so that code protects a comment marker and a comment hides code.
+fn each_token<'a>(text: &'a [u8], mut visit: impl FnMut(&'a [u8], bool)) {
     let mut scanner = Scanner { text, paragraph_end: 0, marks_left: count_marks(text) };
     let (mut at, mut is_line_start) = (0, true);
     while let Some(&byte) = text.get(at) {
         let (length, is_comment) = scanner.token(at, is_line_start);
         let token = &text[at..at + length];
         scanner.marks_left = scanner.marks_left.saturating_sub(count_marks(token));
-        if !is_comment {
-            kept.extend(token);
-        }
+        visit(token, is_comment);
         is_line_start = matches!(text[at + length - 1], b'\n' | b'\r')
             || is_line_start && matches!(byte, b' ' | b'\t' | b'>');
         at += length;
