@@ -181,9 +181,7 @@ impl Survey {
                         plan.surplus.push(key(item.format, &name).document_id());
                         recognised += 1;
                     }
-                    if was_imported_from_trash(&item, &planned, earlier) {
-                        plan.surplus.push(planned.key.document_id());
-                    }
+                    plan.surplus.extend(from_trash(&item, &planned, earlier));
                     plan.taste(&planned, &item);
                     plan.note_color(&planned, &item);
                 }
@@ -272,11 +270,12 @@ impl<'a> Context<'a> {
     }
 }
 
-/// Whether an earlier release made an ordinary note of this very item from Keep's trash.
-fn was_imported_from_trash(item: &Item, planned: &PlannedItem, earlier: &Earlier) -> bool {
+/// The ordinary note that an earlier release made of this very item from Keep's trash.
+fn from_trash(item: &Item, planned: &PlannedItem, earlier: &Earlier) -> Option<DocumentId> {
     let known = earlier.items.get(&planned.key.original_id);
-    planned.action == Action::Skip(SkipReason::Trashed)
-        && known.is_some_and(|it| item.hashes().any(|own| own == it.content_hash))
+    let is_it = planned.action == Action::Skip(SkipReason::Trashed)
+        && known.is_some_and(|it| item.hashes().any(|own| own == it.content_hash));
+    is_it.then(|| planned.key.document_id())
 }
 
 /// What happens to an item that is called `name`.

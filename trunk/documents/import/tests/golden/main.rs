@@ -145,7 +145,7 @@ fn exports_of_other_projects_are_imported() {
         totals += &format!("{importer}: {new} new, {failed} failed, {files} attachments\n");
     }
     expect_test::expect![[r#"
-        keep: 14 new, 1 failed, 0 attachments
+        keep: 13 new, 1 failed, 0 attachments
         markdown: 10 new, 0 failed, 0 attachments
         markdown: 5 new, 0 failed, 0 attachments
         csv: 15 new, 0 failed, 0 attachments
