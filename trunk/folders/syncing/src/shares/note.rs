@@ -1,6 +1,6 @@
 //! Merges the text of a private note with that of its copy in a space.
 //!
-//! No other field is merged. In particular, a member who links to a private file gets no attachment,
+//! No other field is merged. A member who links to a private file therefore gets no attachment,
 //! and the private note records the target, so that public links leave that file out.
 //! The two edits are recorded before they are written, and repeating one changes nothing, so a
 //! crash between them neither loses nor repeats text.
