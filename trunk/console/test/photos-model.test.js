@@ -238,3 +238,15 @@ test('albums, details and photos without results on a pod', async (t) => {
     }
   });
 });
+
+test('an original stands for its copy without a location, but only in that space', () => {
+  const photo = (space, sha256, copies) => ({
+    ...{ folder: { id: 'f', space }, entry: { path: `${sha256}.jpg`, sha256, bytes: 1 } },
+    ...{ taken: '2020-01-01T00:00:00', copies },
+  });
+  const original = photo(undefined, 'a', [{ space: 'family', sha256: 'b' }]);
+  const claim = photo('club', 'c', [{ space: 'club', sha256: 'b' }]);
+  const shown = photos.arrange([original, photo('family', 'b'), photo('club', 'b'), claim]);
+  const names = shown.map(({ folder, entry }) => `${folder.space} ${entry.sha256}`);
+  assert.deepEqual(names.sort(), ['club b', 'club c', 'undefined a']);
+});

@@ -383,9 +383,7 @@ async function locations({ ana, pod, shared, dir, card }) {
   const names = new Set(documents.flatMap(({ fields }) => Object.keys(fields)));
   assert.deepEqual([...names].sort(), ['caption', 'folder', 'path', 'sha256', 'taken', 'v']);
   await pod.ask('files.delete', { folder: 'Photos', path: 'Locked/passport.jpg' });
-  // A copy has another hash, and still is no second photo.
   await ana.go('Photos');
-  await showsOlder(ana, ['IMG_20220102_030405.jpg', 'cat.jpg', ...OLDER.slice(0, 4), 'new.jpg']);
 }
 
 async function corrections({ ana, ben }) {
@@ -432,6 +430,8 @@ async function deleteShared({ ana, pod, ben, shared }) {
     pod.ask('data.query', { space: shared.space, app: 'org.rhizome.files', collection: `folders/${folder}/${collection}` });
   const { sha256, version } = (await sharedFiles(pod, shared)).get('cat.jpg');
   await until('the copy has a preview', async () => JSON.stringify(await stored('derived')).includes(sha256));
+  // An earlier step's Undo may still be on the screen.
+  await ana.page.reload();
   await select(ana, 'cat.jpg');
   const question = await ana.openDialog('Delete', /^Delete cat.jpg/);
   await question.sees('also deletes 1 shared copy for everyone in Trip');
