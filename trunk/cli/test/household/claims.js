@@ -56,6 +56,7 @@ export const CLAIMS = {
   exported: { says: "a member's export and history have only what was approved", check: ownCheck },
   whole: { says: 'what was approved arrives whole, or the owner is asked', check: ownCheck, isEventual: true },
   gone: { says: 'what was deleted, hidden or withdrawn is no longer served', check: ownCheck, isEventual: true },
+  repaired: { says: "the owner's pod repairs a damaged link", check: ownCheck, isEventual: true },
   later: { says: 'a later member gets nothing that was withdrawn', check: ownCheck },
   private: { says: 'only its readers can read a write', check: leaked },
   recovers: { says: 'when faults stop, status turns green', check: notGreen, isEventual: true },
@@ -75,7 +76,7 @@ export async function verify(world, claim, subject = {}) {
     if (await holds()) return;
     throw new Violation(claim, problems);
   }
-  await until(claim, holds).catch((error) => {
+  await until(claim, holds, { timeoutMs: world.timeoutMs }).catch((error) => {
     const isTimeout = error.message.startsWith(`timed out waiting until ${claim}`);
     throw isTimeout ? new Violation(claim, problems, `\n${error.message}`) : error;
   });

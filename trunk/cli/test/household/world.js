@@ -3,7 +3,7 @@
 import { rm } from 'node:fs/promises';
 import { settled } from '../../../../sdk/js/test/support/barrier.js';
 import { call } from '../../../hosting/admin/test/support.js';
-import { Pod, until } from '../../../console/test/pod.js';
+import { Pod, TIMEOUT_MS, until } from '../../../console/test/pod.js';
 import { freeAddress } from '../../../console/test/ports.js';
 import { Clock } from '../clock.js';
 import { file } from '../story/commands.js';
@@ -38,6 +38,8 @@ export class World {
    * @type {{ title: string, area: string, hashes: string[] }[]}
    */
   albums = [];
+  /** How long a claim may take to hold. */
+  timeoutMs = TIMEOUT_MS;
   isQuotaTight = false;
   wasQuotaTight = false;
   /** Whether a fault has destroyed stored data. */

@@ -1,6 +1,6 @@
 // When the visitor and the members look, and which claims that tests.
 
-import { untilOk } from '../../../../../sdk/js/test/support/wait.js';
+import { until } from '../../../../../sdk/js/test/support/wait.js';
 import { statusOf } from '../../../../sites/links/test/support.js';
 import { verify } from '../claims.js';
 import { browseFolder, browseSpace, rummage, visitLink } from './audience.js';
@@ -102,7 +102,8 @@ async function awaitBeacon(world) {
   });
   for (const { url, target, approval } of world.outlets.filter(isBeacon)) {
     const download = () => (url ? visitLink(url) : browseFolder(world.pods.ben, target));
-    await untilOk('the beacon arrives', async () => lacking(approval, await download()).length === 0);
+    const hasArrived = async () => lacking(approval, await download()).length === 0;
+    await until('the beacon arrives', hasArrived, { mayReject: true, timeoutMs: world.timeoutMs });
   }
 }
 

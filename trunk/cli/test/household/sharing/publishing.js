@@ -6,11 +6,15 @@ import { settled } from '../../../../../sdk/js/test/support/barrier.js';
 import { statusOf } from '../../../../sites/links/test/support.js';
 import { verify } from '../claims.js';
 import { PENDING, attempt, run } from '../commands.js';
+import { visitLink } from './audience.js';
 import { collect } from './changes.js';
 import { settle } from './checks.js';
 import { createLink, createShare, isOpen, prepare, updateLink } from './outlets.js';
 
 /** @typedef {import('./world.js').SharingWorld} World */
+
+/** Another pod takes over a share once its work has waited this long. See docs/format/shares.md. */
+const TAKEOVER_MS = 5 * 60_000;
 
 const SOURCES = {
   any: () => true,
@@ -22,7 +26,10 @@ const SOURCES = {
 /** Choosing a private or locked path by name would include it. */
 const isPlain = ({ tree }, entry) => !entry.isDeleted && tree.reasonsToWithhold(entry).length === 0;
 
-const chooseSource = (world, kind, path) => world.choose(path, (it) => SOURCES[kind](it) && isPlain(world, it));
+/** A link without files is refused. */
+const hasFiles = (world, entry) => world.tree.files.some((it) => it.isWithin(entry) && isPlain(world, it));
+
+const chooseSource = (world, kind, path) => world.choose(path, (it) => SOURCES[kind](it) && hasFiles(world, it));
 
 const includeOf = (word = 'nothing') => (word === 'nothing' ? [] : [word]);
 
@@ -55,7 +62,7 @@ const isVaultNote = ({ tree }, entry) => tree.isVault && SOURCES.note(entry);
 export function update(world, { pod, which = 0 }) {
   const heirsOf = ({ approval: { source } }) => source.heirs?.filter(({ isDeleted }) => !isDeleted) ?? [];
   const isFit = (it) => isOpen(it) && [...(it.approval.source.photos ?? heirsOf(it))].some((entry) => isPlain(world, entry)) &&
-    heirsOf(it).every((entry) => isPlain(world, entry) && (it.url || !isVaultNote(world, entry)));
+    heirsOf(it).every((entry) => hasFiles(world, entry) && (it.url || !isVaultNote(world, entry)));
   const outlet = chooseOutlet(world, which, (it) => isFit(it) && it.approval.mayAsk) ?? chooseOutlet(world, which, isFit);
   if (!outlet) return undefined;
   if (outlet.url) return updateLink(world, pod, outlet);
@@ -112,6 +119,7 @@ export async function loseDesktop(world) {
   await world.destroy(desktop);
   delete world.pods.desktop;
   world.writer = undefined;
+  if (world.pods.ben) world.timeoutMs += TAKEOVER_MS;
   await run(laptop, 'device lost', desktop.name, '--confirm', desktop.name, ...world.words.Ana);
   for (const outlet of world.outlets.filter((it) => it.url && isOpen(it))) {
     if (outlet.approval.source === world.beacon.parent) await revokeLink(world, laptop, outlet);
@@ -125,6 +133,7 @@ export async function damage(world, { which = 0, how }) {
   const { host } = world.pods;
   const outlet = chooseOutlet(world, which, (it) => it.url && isOpen(it) && !it.approval.mayAsk);
   if (!outlet) return undefined;
+  await settle(world);
   await world.stop(host);
   const tenants = join(host.dir, 'records/link-data');
   const blocks = join(tenants, readdirSync(tenants)[0], outlet.id);
@@ -134,6 +143,12 @@ export async function damage(world, { which = 0, how }) {
   bytes[bytes.length >> 1] ^= 1;
   if (how === 'flip') writeFileSync(path, bytes);
   else rmSync(path);
-  await settle(world);
+  await world.start(...world.everyone);
+  // The pod asks its host hourly, and when Ana lists her links because the visitor has complained.
+  const problems = async () => {
+    await world.pods.laptop.ask('link.list');
+    return visitLink(outlet.url, true).then(() => [], (error) => [`${outlet.title}: ${error}`]);
+  };
+  await verify(world, 'repaired', { problems });
   return outlet.title;
 }
