@@ -6,7 +6,7 @@ import { load } from './load.js';
 import { Pod } from './pod.js';
 
 const photos = await load(
-  ...['dates', 'photo', 'layout', 'albums', 'library', 'details', 'underived'].map(
+  ...['dates', 'photo', 'layout', 'albums', 'copies', 'library', 'details', 'underived'].map(
     (it) => `app/photos/${it}.ts`,
   ),
   'app/files/derived.ts',
