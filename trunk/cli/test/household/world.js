@@ -142,7 +142,8 @@ export class World {
   /** Destroys a machine with its directories. */
   async destroy(pod) {
     await this.stop(pod, 'SIGKILL');
-    await rm(pod.home, { recursive: true, force: true });
+    // A decoder of the killed pod may still be writing.
+    await rm(pod.home, { recursive: true, force: true, maxRetries: 5 });
     this.#created.delete(pod);
   }
 
