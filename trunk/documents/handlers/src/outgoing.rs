@@ -30,7 +30,7 @@ use crate::{Context, Platform};
 use rhizome_api::link::{LinkSource, LinkedFile};
 use rhizome_api::outgoing::{OutgoingAnswer, OutgoingFile, OutgoingRequest, WithheldFile};
 use rhizome_api::{ApiError, Problem};
-use rhizome_files::{Digest, Kind};
+use rhizome_files::{Digest, FileId, Kind};
 use rhizome_publish::text;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
@@ -228,10 +228,27 @@ impl Lister<'_> {
             let files = self.catalog.files(self.context, &self.replica, folder).await?;
             let (policy, mut by_id) = (files.policy(self.include, None, true), files.by_id());
             let ids = chosen.iter().filter(|file| file.folder == *folder);
-            for version in ids.filter_map(|it| by_id.remove(&it.file.parse().ok()?)) {
+            let mut absent = BTreeSet::new();
+            for id in ids.filter_map(|chosen| chosen.file.parse().ok()) {
+                let Some(version) = by_id.remove(&id) else {
+                    absent.insert(id);
+                    continue;
+                };
                 let item = files.item(&self.replica, version.path.name(), version);
                 outgoing.add(item, policy.of_version(version));
             }
+            // A Markdown file becomes a note when its folder becomes a vault.
+            let Some(vault) = files.folder.as_ref().filter(|_| !absent.is_empty()) else {
+                continue;
+            };
+            notes::each_in_vault(&*self.replica, vault, &mut |document, path, fields| {
+                let id = FileId::of_note(document.id());
+                if absent.remove(&id) {
+                    let note = notes::item(&self.replica, path.name(), "", fields);
+                    let item = Item { identity: format!("file {id}"), ..note };
+                    outgoing.add(item, notes::withheld(policy, &path, fields));
+                }
+            })?;
         }
         if let ([_], [item]) = (chosen, &outgoing.items[..]) {
             (outgoing.layout, outgoing.title) = (Layout::File, item.path.clone());

@@ -16,6 +16,7 @@ mod attachments;
 mod catalog;
 mod conflicts;
 mod conversion;
+mod departed;
 mod documents;
 mod edit;
 mod files;
@@ -74,6 +75,7 @@ pub(crate) struct Vault {
     /// The contents that the engine wrote for its next commit.
     buffered: BTreeMap<Digest, Vec<u8>>,
     budget: saving::Budget,
+    departed: departed::Departed,
     checked: overlap::Checked,
     conflict_copies: Arc<Mutex<Conflicts>>,
 }
@@ -121,6 +123,7 @@ impl Vault {
             dirty: BTreeSet::new(),
             buffered: BTreeMap::new(),
             budget: saving::Budget::default(),
+            departed: departed::Departed::default(),
             checked: overlap::Checked::default(),
             conflict_copies: Arc::default(),
         })

@@ -155,19 +155,24 @@ async function aFileIsFollowedThroughRenames({ ana, vault, create }) {
 
 async function aReusedFileName(world) {
   const { ana, vault, create, listed } = world;
-  await write(world, { 'Scans/scan.txt': 'A contract', 'Scans/Todo.md': 'Sign it' });
-  const note = await create('Scans/Todo.md', '--follow');
+  await write(world, { 'Scans/scan.txt': 'A contract', 'Scans/Todo.md': 'Sign it', 'Scans/List.md': 'Milk' });
+  const [note, copied] = [await create('Scans/Todo.md', '--follow'), await create('Scans/List.md', '--follow')];
   const [fixed, following] = [await create('Scans/scan.txt'), await create('Scans/scan.txt', '--follow')];
   await ana.stop();
   renameSync(join(vault, 'Scans/scan.txt'), join(vault, 'Scans/contract.txt'));
   writeFileSync(join(vault, 'Scans/scan.txt'), 'A diagnosis');
   renameSync(join(vault, 'Scans/Todo.md'), join(vault, 'Scans/Done.md'));
   writeFileSync(join(vault, 'Scans/Todo.md'), 'See a doctor');
+  writeFileSync(join(vault, 'Scans/Bought.md'), 'Milk');
+  writeFileSync(join(vault, 'Scans/List.md'), 'A ring');
   await ana.start();
   await nextPass(world);
-  await serves(note, { 'Todo.md': 'Sign it' });
-  assert.match((await listed(note)).question, /earlier one is now in Scans.Done.md/);
-  await run(ana, 'link revoke', note.id);
+  await serves(note, { 'Done.md': 'Sign it' });
+  await serves(copied, { 'List.md': 'Milk' });
+  assert.match((await listed(copied)).question, /earlier one is now in Scans.Bought.md/);
+  chmodSync(join(vault, 'Scans/Done.md'), 0o600);
+  await shows(note, []);
+  for (const { id } of [note, copied]) await run(ana, 'link revoke', id);
   for (const link of [fixed, following]) await serves(link, { 'scan.txt': 'A contract' });
   assert.match((await listed(following)).question, /earlier ones are now in Scans.contract.txt/);
   assert.match(await warnings(ana), new RegExp(`publishes nothing new.*link update ${following.id}`));
@@ -483,7 +488,7 @@ async function repair(world) {
   await allServe();
   const { state, expires_ms, traffic_bytes_max } = await listed(links[0]);
   assert.deepEqual([state, expires_ms, traffic_bytes_max], ['active', links[0].expires_ms, links[0].traffic_bytes_max]);
-  assert.doesNotMatch(await warnings(ana), /the link to/);
+  assert.doesNotMatch(await warnings(ana), /link update/);
 }
 
 async function revoking({ ana, vault, trip, listed, blocks }) {

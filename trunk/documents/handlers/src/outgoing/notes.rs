@@ -1,15 +1,17 @@
 //! Lists notes, and the attachments that their visible text needs.
 
 use super::documents::{self, flag, list, map, text};
-use super::{Contents, Item, Layout, Lister, Origin, Outgoing, Reader, Withheld};
-use crate::Platform;
-use crate::files::{Stored, Versions, all_folders};
+use super::{Catalog, Contents, Item, Layout, Lister, Origin, Outgoing, Reader, Withheld};
+use crate::files::{Stored, Versions, all_folders, folders};
 use crate::space::Spaces;
+use crate::{Context, Platform};
 use rhizome_api::ApiError;
 use rhizome_api::link::LinkedNote;
-use rhizome_files::{BlobRef, Folder, NOTES, RECEIVED_TARGETS, RelPath, is_hidden};
-use rhizome_publish::Policy;
+use rhizome_files::{
+    BlobRef, FileId, Folder, NOTES, RECEIVED_TARGETS, RelPath, VersionId, is_hidden,
+};
 use rhizome_publish::text::{is_markdown, refers_to, visible};
+use rhizome_publish::{Anchor, Followed, Policy};
 use rhizome_schema::{DocPath, Fields};
 use std::sync::Arc;
 
@@ -40,6 +42,23 @@ pub(super) fn withheld(policy: Policy, path: &RelPath, fields: &Fields) -> Optio
     policy.of_path(path, flag(fields, "private")).next().or(trashed)
 }
 
+/// Every reason for which a note that the owner has picked would stay behind.
+pub(super) async fn reasons(
+    context: &dyn Context,
+    replica: &Arc<dyn Platform>,
+    (document, fields): (&str, &Fields),
+    catalog: &mut Catalog,
+) -> Result<Vec<Withheld>, ApiError> {
+    let mut reasons = Vec::from_iter(flag(fields, "trashed").then_some(Withheld::Deleted));
+    let id = document.rsplit('/').next().unwrap_or_default();
+    let vault = folders(&**replica)?.into_iter().find(|folder| folder.holds_note(id, fields));
+    if let (Some(vault), Some(Ok(path))) = (vault, text(fields, "path").map(RelPath::parse)) {
+        let files = catalog.files(context, replica, &vault.id().to_string()).await?;
+        reasons.extend(files.policy(&[], None, true).of_path(&path, flag(fields, "private")));
+    }
+    Ok(reasons)
+}
+
 /// A note as a Markdown file.
 pub(super) fn item(
     replica: &Arc<dyn Platform>,
@@ -61,10 +80,9 @@ pub(super) fn item(
     Item::new(path, format!("note {document}"), contents)
 }
 
-/// Appends the checklist of a note from Keep, unless its text has tasks of its own.
+/// Appends the items of a Keep checklist that releases before 0.3.0 did not put into the text.
 fn with_checklist(mut note: String, fields: &Fields) -> String {
-    let has_tasks = ["- [ ] ", "- [x] "].iter().any(|task| note.contains(task));
-    for task in list(fields, "items").iter().filter_map(map).filter(|_| !has_tasks) {
+    for task in list(fields, "items").iter().filter_map(map).filter(|it| !flag(it, "inBody")) {
         let Some(line) = text(task, "text") else { continue };
         if !note.is_empty() && !note.ends_with('\n') {
             note.push('\n');
@@ -89,11 +107,18 @@ fn is_received(fields: &Fields, entry: &Fields) -> bool {
 impl Lister<'_> {
     /// The note and its attachments. Notes that it links to or embeds are not included.
     pub(super) async fn note(&mut self, document: &str) -> Result<Outgoing, ApiError> {
-        let fields = documents::get(&*self.replica, document)?;
-        let Some(fields) = fields.filter(|it| !text(it, "path").is_some_and(is_hidden)) else {
-            return Ok(Outgoing::default());
+        let Some(fields) = documents::get(&*self.replica, document)? else {
+            return self.former_note(document).await;
         };
+        if text(&fields, "path").is_some_and(is_hidden) {
+            return Ok(Outgoing::default());
+        }
         let title = text(&fields, "title").unwrap_or("Untitled").to_owned();
+        let reasons =
+            reasons(self.context, &self.replica, (document, &fields), self.catalog).await?;
+        if let Some(why) = reasons.into_iter().find(|why| why.applies(self.include)) {
+            return Ok(Outgoing { withheld: vec![(title, why)], ..Outgoing::default() });
+        }
         let titled = format!("{}.md", title.replace(['/', '\\'], "-"));
         let name = file_name(text(&fields, "path").unwrap_or(&titled));
         let mut note = item(&self.replica, &name, document, &fields);
@@ -115,6 +140,28 @@ impl Lister<'_> {
             });
             let received = is_received(&fields, entry).then_some(Withheld::Received);
             outgoing.add(item, received.or(why).or(is_commented.then_some(Withheld::Commented)));
+        }
+        Ok(outgoing)
+    }
+
+    /// The file that a note became when its vault was turned off, while no other has its name.
+    async fn former_note(&mut self, document: &str) -> Result<Outgoing, ApiError> {
+        let file = FileId::of_note(document.rsplit('/').next().unwrap_or_default());
+        let mut outgoing = Outgoing { layout: Layout::Note, ..Outgoing::default() };
+        for folder in folders(&*self.replica)?.iter().filter(|it| it.is_former_vault()) {
+            let id = folder.id().to_string();
+            let files = self.catalog.files(self.context, &self.replica, &id).await?;
+            let Some(now) = files.current().rfind(|it| it.file == file) else { continue };
+            // No version has this id, so the file's whole history counts.
+            let anchor =
+                Anchor { file: Some((file, VersionId([0; 16]))), ..Anchor::new(0, Some(now)) };
+            if matches!(anchor.follow(0, &files.versions), Followed::At(_)) {
+                let item = files.item(&self.replica, now.path.name(), now);
+                let why = files.policy(self.include, None, true).of_version(now);
+                outgoing.title.clone_from(&item.path);
+                let identity = format!("note {document}");
+                outgoing.add(Item { identity, ..item }, why);
+            }
         }
         Ok(outgoing)
     }

@@ -1,13 +1,13 @@
 //! Turns the owner's choice into ids, and follows them.
 
-use super::{Anchor, Catalog, Followed, Include, Withheld, albums, notes};
+use super::{Anchor, Catalog, Followed, Include, Withheld, albums, documents, notes};
 use crate::Context;
 use crate::files::{find_folder, parse_scope, put_chunks};
 use rhizome_api::files::PutRequest;
 use rhizome_api::link::{LinkSource, LinkedFile};
 use rhizome_api::{ApiError, Problem};
 use rhizome_block::SharedSort;
-use rhizome_files::{Folder, Kind, Version};
+use rhizome_files::{FileId, Folder, Kind, Version};
 use rhizome_publish::policy::implied_by_directory;
 
 /// Keeps the record of a selection within the size of a document.
@@ -62,6 +62,10 @@ pub async fn approve(
             let policy = files.policy(&[], None, true);
             let reasons = found.into_iter().flat_map(|version| policy.of_version_all(version));
             include.extend(reasons.filter_map(Withheld::include));
+        }
+        LinkSource::Note { note } if let Some(fields) = documents::get(&*replica, note)? => {
+            let reasons = notes::reasons(context, &replica, (note, &fields), catalog).await?;
+            include.extend(reasons.into_iter().filter_map(Withheld::include));
         }
         _ => {}
     }
@@ -126,9 +130,20 @@ pub async fn follow(
     anchor: &Anchor,
     catalog: &mut Catalog,
 ) -> Result<Followed, ApiError> {
-    let files = catalog.files(context, &context.replica()?, folder).await?;
+    let replica = context.replica()?;
+    let files = catalog.files(context, &replica, folder).await?;
     let Some(found) = &files.folder else { return Ok(Followed::Gone) };
-    Ok(anchor.follow(found.deletions, &files.versions))
+    let mut followed = anchor.follow(found.deletions, &files.versions);
+    // A Markdown file becomes a note when its folder becomes a vault.
+    if let (Followed::Gone, Some((file, _)), false) = (&followed, anchor.file, anchor.is_directory)
+    {
+        notes::each_in_vault(&*replica, found, &mut |document, path, _| {
+            if FileId::of_note(document.id()) == file {
+                followed = Followed::At(Anchor { path: path.to_string(), ..anchor.clone() });
+            }
+        })?;
+    }
+    Ok(followed)
 }
 
 /// The source to list for the anchor in [`Followed::At`], with the same catalog.

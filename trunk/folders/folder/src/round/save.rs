@@ -6,6 +6,7 @@ use crate::content::{Failure, LocalFile};
 use crate::disk::Found;
 use crate::heads::Summary;
 use crate::local::{Changed, racy_until_ms, to_ms};
+use crate::notes::is_note_path;
 use crate::order::{Turn, order};
 use crate::plan::{RENAME_CANDIDATES_MAX, Save, Trees};
 use crate::report::{Pause, Reason};
@@ -13,7 +14,7 @@ use crate::scope::{IGNORE_FILE, is_open_database};
 use crate::store::{Change, Lookup, StoreError};
 use crate::tree::ancestors;
 use rhizome_files::{BlobRef, Digest, FileId, Kind, RelPath, UNTIL_MAX, Version, VersionId};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The saves of one commit. The trees change only after it.
 #[derive(Default)]
@@ -22,6 +23,9 @@ pub(super) struct Batch {
     intents: Vec<Intent>,
     /// The paths of the intents.
     paths: BTreeSet<RelPath>,
+    /// The old paths of notes whose files have moved while another file took their name, by new
+    /// path. No editor saves that way, so the note goes with its file.
+    renamed_notes: BTreeMap<RelPath, RelPath>,
     /// Directories that are as they were scanned, and whose ancestors are too.
     pub checked: BTreeSet<RelPath>,
 }
@@ -67,6 +71,12 @@ impl Round<'_> {
         let ready = ready.map(|(path, _)| path);
         let turns = order(&self.state.trees, ready, limits.batch_files_max, self.now_ms);
         let (mut batch, mut count, mut bytes) = (Batch::default(), 0, 0_u64);
+        if self.config.notes {
+            let moves = turns.iter().filter_map(|it| Some((it.moved_to.clone()?, it.path.clone())));
+            batch
+                .renamed_notes
+                .extend(moves.filter(|(to, at)| is_note_path(to) && is_note_path(at)));
+        }
         for Turn { path, moved_to, is_tied } in turns {
             let is_full = count >= limits.batch_files_max || bytes >= limits.batch_bytes_max;
             if is_full && !is_tied || self.observer.is_cancelled() {
@@ -153,8 +163,13 @@ impl Round<'_> {
         }
         let is_directory = changed.found.kind == Kind::Directory;
         if !(is_directory && self.save_directory(path, changed, batch)?)
-            && let Some((change, intent)) = self.read_change(path, changed)?
+            && let Some((change, intent)) =
+                self.read_change(path, changed, batch.renamed_notes.get(path))?
         {
+            // The file that took its name is new, which the next round sees.
+            if let Step::Save { from: Some(from) } = &intent.step {
+                batch.paths.insert(from.clone());
+            }
             batch.changes.push(change);
             batch.intend(intent);
         }
@@ -162,11 +177,28 @@ impl Round<'_> {
         Ok(())
     }
 
+    /// Plans a new file as a rename if it has the contents that were at the path that it `left`.
+    fn plan_move(
+        &self,
+        plan: Save,
+        path: &RelPath,
+        sha256: Digest,
+        left: Option<&RelPath>,
+    ) -> Save {
+        let agreed = &self.state.trees.agreed;
+        let had_it = |from: &&RelPath| {
+            agreed.get(from.as_str()).is_some_and(|it| it.version.holds(Kind::File, sha256))
+        };
+        let is_new = plan == Save::Create && agreed.get(path.as_str()).is_none();
+        left.filter(|_| is_new).filter(had_it).cloned().map_or(plan, Save::Rename)
+    }
+
     /// Reads a changed file. Returns its new version, or updates its entry if it needs none.
     fn read_change(
         &mut self,
         path: &RelPath,
         changed: &mut Changed,
+        left: Option<&RelPath>,
     ) -> Result<Option<(Change, Intent)>, Failure> {
         let found = changed.found;
         let file = LocalFile::at(path, found);
@@ -188,6 +220,7 @@ impl Round<'_> {
             self.state.trees.recall_expired(file, sha256, self.store)?;
         }
         let plan = self.plan_save(path, changed, sha256);
+        let plan = self.plan_move(plan, path, sha256, left);
         let is_unmatched = changed.joining && plan == Save::Create && old.is_none();
         let outdated = if is_unmatched { self.outdated_by(file)? } else { None };
         if is_unmatched && outdated.is_none() && self.give_way(file)? {
@@ -195,14 +228,8 @@ impl Round<'_> {
         }
         let known = match (&plan, old) {
             (Save::Restamp, Some(old)) => {
-                let Found { stamp, identity, executable, .. } = found;
-                Entry {
-                    stamp,
-                    identity,
-                    disk_executable: executable,
-                    racy: racy && !is_directory,
-                    ..old
-                }
+                let Found { stamp, identity, executable: disk_executable, .. } = found;
+                Entry { stamp, identity, disk_executable, racy: racy && !is_directory, ..old }
             }
             (Save::Adopt(head), _) => {
                 self.forget_source(head);

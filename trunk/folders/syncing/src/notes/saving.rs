@@ -220,6 +220,7 @@ impl Vault {
         if is_seen && record.as_ref().is_some_and(is_settled) {
             let deletion = vec![Mutation::delete(document.clone())];
             plan.deletions.extend(Write::new(&document, record.as_ref(), deletion));
+            self.departed.insert(document, seen, plan.now_ms);
         } else {
             self.ledger.renew(&document);
         }
@@ -321,6 +322,12 @@ impl Vault {
         }
         if let Some((document, base)) = self.adopt(note, version.mtime_ms, &plan.documents)? {
             return Ok(Origin { document, base: Some(base) });
+        }
+        if let Some(document) = self.departed.take(note, plan.now_ms)
+            && version.parents.is_empty()
+            && self.notes.record(&document)?.is_some_and(|record| record.value.is_none())
+        {
+            return Ok(Origin { document, base: None });
         }
         // Devices that join with the same files create the same documents. New files do not: two
         // empty notes called Untitled are not the same note.

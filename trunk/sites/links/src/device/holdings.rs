@@ -48,7 +48,7 @@ fn holding(
             (true, false) => return None,
         };
         let action = format!("rhizome link {verb} {}", record.id);
-        Some(Finding::warning(LINK, format!("the link to {}: {detail}", record.title), action))
+        Some(Finding::warning(LINK, format!("{}: {detail}", record.title), action))
     };
     let (id, backup) = (records[0].host.clone(), Backup::Excluded(NOT_STORED.to_owned()));
     let holding = Holding::new(LINK, id, NAME.to_owned(), Copies::Elsewhere, backup);
