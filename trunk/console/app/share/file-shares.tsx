@@ -33,7 +33,7 @@ export async function listShared(part: Part, include: Include[]) {
     bytes: notes.reduce((rest, { bytes }) => rest - bytes, list.bytes),
     withheld: [...list.withheld, ...notes.map(({ path }) => ({ path, reason: 'share it from Notes' }))],
     withheld_count: list.withheld_count + notes.length,
-    removed: [],
+    removed: [] as Include[],
   };
   return [{ ...approval, list: { ...list, ...shared } }];
 }

@@ -154,13 +154,14 @@ impl<'a> Planner<'a> {
     fn freeze(&mut self, path: &'a RelPath, original: &'a Version) {
         let current = self.traces.of(original).iter().filter(|it| it.current().is_some());
         let Some(trace) = current.max_by_key(|it| it.age()) else { return };
-        // The approved contents of a single file may have moved to another one.
+        // Another file may have taken the original's name and id. The copy stays while its
+        // contents exist.
         let is_held = |copied: &Version| {
             let mut current = self.facts.sources.versions().filter(|it| it.is_current());
             current.any(|it| it.has_same_contents(copied) && !it.private && !it.path.is_hidden())
         };
         let is_same = trace.original_id == original.id;
-        if !is_same && self.facts.is_single && !trace.original.is_some_and(is_held) {
+        if !is_same && !trace.original.is_some_and(is_held) {
             return;
         }
         if trace.label.terms == self.facts.terms {

@@ -120,7 +120,11 @@ impl<'a> Pass<'a> {
             return self.withdraw(share, tended).await;
         }
         let device = device(identity).await?;
-        if !share.is_claimed() {
+        let live = identity.handle.look(|replica, _| {
+            let devices = replica.control().state().devices();
+            Vec::from_iter(devices.filter(|(_, device)| device.is_live()).map(|(id, _)| id.0))
+        });
+        if !live.await?.iter().any(|device| share.is_claimed_by(device)) {
             return share.claim(identity, &device).await;
         }
         let is_in_charge = share.is_claimed_by(&device);
