@@ -120,6 +120,16 @@ export class DetailsIndex {
   }
 }
 
+/** Deletes the photos' details, which name their paths and hashes. */
+export async function deleteDetails(files: Located[]) {
+  for (const group of byPlace(files)) {
+    const ops = group.map(({ entry }) => ({ op: 'delete', path: `${DETAILS}/${entry.file}` }) as const);
+    for (let start = 0; start < ops.length; start += WRITES_PER_BATCH) {
+      await group[0].folder.backend.call('data.batch', { ops: ops.slice(start, start + WRITES_PER_BATCH) });
+    }
+  }
+}
+
 /** Changes the details of files, in whichever identity or space each is. */
 export async function changeDetails<T extends Located>(files: T[], changeOf: (file: T) => Change) {
   for (const group of byPlace(files)) {

@@ -9,7 +9,7 @@ import { showError } from '../ui/controls.js';
 import { type Album, addFiles, albumsIn, lastCopyWarning, membersOf } from './albums.ts';
 import { removeMembers } from './albums.ts';
 import { type Copy, copyTo, filesOf, findCopies, selectionsOf, spacesOf } from './copies.ts';
-import { DetailsIndex, byPlace, changeDetails } from './details.ts';
+import { DetailsIndex, byPlace, changeDetails, deleteDetails } from './details.ts';
 import { deletionOf } from './files.ts';
 import { describe, libraryOf, locate, resolve } from './library.ts';
 import { type Located, arrange } from './photo.ts';
@@ -29,6 +29,7 @@ function withdrawalOf(copies: Copy[]) {
       const { trashed } = await place.backend.call('files.withdraw', { folder, versions });
       for (const { album } of before) await removeMembers(album, group);
       await changeDetails(group, () => ({ caption: '', taken: '', favorite: false }));
+      await deleteDetails(group);
       if (trashed.length === 0) continue;
       const text = `Members of ${place.space?.name} can still restore ${listText(trashed)} from Trash`;
       showError(new Error(`${text}, because one of them has changed or restored it.`));

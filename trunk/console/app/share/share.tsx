@@ -112,7 +112,8 @@ async function stopSharing(context: Context, notes: Notes, space: Space, close: 
   const addresses = paths.filter((path) => path.startsWith('notes/')).map((path) => ({ path, space: space.id }));
   const links = addresses.length > 0 ? await linksTo(backend, addresses) : [];
   const body = `It becomes private, and is deleted for ${listText(otherReaders(space)) || 'others'}.
-    What was shared so far stays in their Trash. Open invites to ${space.name} stop working.
+    What was shared so far stays in their Trash, also for anyone who joins later.
+    Open invites to ${space.name} stop working.
     ${links.length > 0 ? 'Your link keeps working. Revoke it under Links.' : ''}
     ${addresses.length > 0 && !backend.methods.has('link.list') ? 'A link to it from a computer stops showing it.' : ''}`;
   const [moved, mover] = [[] as string[], new LinkMover(context, links)];

@@ -45,7 +45,7 @@ export async function shareNote(from: Place, to: Place, plan: Plan, { isFile, st
   await stopShares(from.backend, earlier.filter((it) => it.space === space));
   const copy = await createCopy(to, note, { ...copied, [HAS_ORIGINAL]: true });
   const texts = textsOf(fields, include.includes('properties') ? ['frontMatter', 'body'] : ['body']);
-  if (canMerge) await startShare(from.backend, { title, space, source: { kind: 'note', note, copy }, include }, texts);
+  if (canMerge) await startShare(from.backend, { title, space, source: { kind: 'note', note, copy }, include: plan.list.include }, texts);
   return { copy, refused };
 }
 

@@ -31,6 +31,10 @@ pub struct Anchor {
     pub path: String,
     /// Whether it is a directory or a whole folder.
     pub is_directory: bool,
+    /// Whether it has been outside all private directories. It is then withdrawn while it is in
+    /// one, whereas a source that the owner chose there is not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub was_open: bool,
 }
 
 /// Where an approved file or directory is now.
@@ -38,7 +42,7 @@ pub struct Anchor {
 pub enum Followed {
     /// Here. The caller stores the anchor if it has changed, because old versions expire.
     At(Anchor),
-    /// It is deleted, or in the middle of an editor's save. It may return.
+    /// It is deleted, in a directory that became private, or in the middle of an editor's save. It may return.
     Gone,
     /// Something else may have taken its place. Nothing new may leave until the owner chooses. The
     /// caller stores the question, because its evidence expires.
@@ -54,19 +58,28 @@ impl Anchor {
             file: version.map(|version| (version.file, version.id)),
             path: version.map(|version| version.path.to_string()).unwrap_or_default(),
             is_directory: version.is_none_or(|version| version.kind == Kind::Directory),
+            was_open: false,
         }
     }
 
     /// Follows it in a folder that exists, given all its versions, current and ended.
     #[must_use]
     pub fn follow(&self, deletions: u32, versions: &[Version]) -> Followed {
-        match self.file {
+        let followed = match self.file {
             None if deletions != self.deletions => {
                 Followed::Doubt("its folder was deleted, and one of that name exists".to_owned())
             }
             None => Followed::At(self.clone()),
             Some((file, _)) if self.is_directory => self.follow_directory(file, versions),
             Some(start) => self.follow_file(start, versions),
+        };
+        let Followed::At(now) = &followed else { return followed };
+        let Ok(path) = RelPath::parse(&now.path) else { return followed };
+        let mut private = versions.iter().filter(|it| it.private && it.kind == Kind::Directory);
+        match private.any(|above| above.is_current() && path.starts_with(&above.path)) {
+            true if self.was_open => Followed::Gone,
+            true => followed,
+            false => Followed::At(Self { was_open: true, ..now.clone() }),
         }
     }
 
@@ -136,15 +149,28 @@ fn lineage((file, approved): (FileId, VersionId), versions: &[Version]) -> Vec<&
     line
 }
 
-/// The question, if the edit from `old` to `new` may be a move of `old` and another file.
+/// The question, if the edit from `old` to `new` may be a move: of another file to its path, or
+/// of `old` to another path.
 fn moved(old: &Version, new: &Version, versions: &[Version]) -> Option<String> {
-    if old.sha256 == new.sha256 || old.size == 0 {
+    if old.sha256 == new.sha256 {
         return None;
+    }
+    let had_them = |it: &&Version| {
+        (it.sha256, it.kind) == (new.sha256, Kind::File)
+            && new.size > 0
+            && ![old.file, new.file].contains(&it.file)
+            && it.from_ms < new.from_ms
+            && it.until_ms.saturating_add(MOVE_MS_MAX) >= new.from_ms
+            && !is_scratch(it)
+    };
+    if let Some(other) = versions.iter().find(had_them) {
+        return Some(format!("{} now has the contents of {}", new.path, other.path));
     }
     let distance_ms = |other: &Version| other.from_ms.abs_diff(new.from_ms);
     let is_backup =
         |it: &Version| is_scratch(it) && (!it.is_current() || distance_ms(it) <= SAVE_MS_MAX);
-    let mut twins = versions.iter().filter(|it| it.sha256 == old.sha256 && it.file != old.file);
+    let mut twins =
+        versions.iter().filter(|it| it.sha256 == old.sha256 && it.file != old.file && old.size > 0);
     let twin = twins
         .find(|it| distance_ms(it) <= MOVE_MS_MAX && it.from_ms > old.from_ms && !is_backup(it))?;
     Some(format!("{} has new contents, and its earlier ones are now in {}", new.path, twin.path))

@@ -10,11 +10,14 @@ const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 /// Link definitions that people write as comments, because no page shows them.
 const DEFINITION_COMMENTS: [&[u8]; 3] = [b"[//]:", b"[comment]:", b"[_]:"];
 
-/// Whether a file of this name is Markdown.
+/// Whether a file of this name is Markdown, or an editor's backup of it.
 #[must_use]
 pub fn is_markdown(path: &str) -> bool {
+    let path = path.strip_suffix(".bak").unwrap_or(path);
     let extension = path.rsplit_once('.').map_or("", |(_, extension)| extension);
-    ["md", "markdown", "mdx"].iter().any(|known| known.eq_ignore_ascii_case(extension))
+    ["md", "markdown", "mdx", "mdown", "mkd"]
+        .iter()
+        .any(|known| known.eq_ignore_ascii_case(extension))
 }
 
 /// The text without its front matter and comments, unless they are included.
@@ -75,7 +78,7 @@ fn front_matter_bytes(text: &[u8]) -> usize {
     let mut lines = lines(text);
     let fence = lines.next().unwrap_or_default();
     if !matches!(fence.trim_ascii_end(), b"---" | b"+++") {
-        return 0;
+        return page_properties_bytes(text);
     }
     let (mut at, mut has_key) = (fence.len(), false);
     for line in lines {
@@ -88,6 +91,15 @@ fn front_matter_bytes(text: &[u8]) -> usize {
         has_key |= line.contains(&b':') || line.contains(&b'=');
     }
     0
+}
+
+/// The length of the lines `key:: value` with which Logseq starts a page.
+fn page_properties_bytes(text: &[u8]) -> usize {
+    let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || b"-_".contains(byte);
+    let is_property = |line: &&[u8]| {
+        find(line, b":: ").is_some_and(|end| end > 0 && line[..end].iter().all(is_name))
+    };
+    text.split_inclusive(|byte| *byte == b'\n').take_while(is_property).map(<[u8]>::len).sum()
 }
 
 /// Reads from left to right, so that code protects a comment marker and a comment hides code.
@@ -205,6 +217,7 @@ mod tests {
             ("---\npin: 1\n---\nText", "Text"),
             ("\u{feff}---\r\npin: [1\r\n---\r\nText", "\u{feff}Text"),
             ("+++\npin = 1\n+++\n", ""),
+            ("pin:: 1\r\ntags:: a\nText", "Text"),
             ("a %%secret%% b <!-- secret --> c", "a  b  c"),
             ("a\n%%\nsecret\n\nsecret\n%%\nb", "a\n\nb"),
             ("a %%secret\n\nsecret%% b", "a  b"),

@@ -179,7 +179,8 @@ fn step(
         return Ok(None);
     }
     let (config, vault) = session::prepare(&replica, entry)?;
-    let mut session = match session.filter(|session| session.suits(&replica, entry, vault.as_ref())) {
+    let mut session = match session.filter(|session| session.suits(&replica, entry, vault.as_ref()))
+    {
         Some(session) => session,
         None => Box::new(Session::open(node, worker, entry, replica, config.clone(), vault)?),
     };

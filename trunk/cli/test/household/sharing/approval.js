@@ -153,6 +153,8 @@ export class Approval {
       const needed = [file, this.#items[0].file];
       if (needed.some((it) => this.#isGone(it))) return [];
       if (needed.some(isReplaced)) return optional;
+      // A note that has become a plain file has no attachments.
+      if (file !== this.#items[0].file && !this.#tree.isVault) return optional;
       const isAtHome = (it) => this.#tree.reasonsToWithhold(it).some((why) => !this.#terms.include.includes(why));
       if (!needed.some(isAtHome)) return [item];
       if (needed.every((it) => this.#mayLeave(it))) return optional;

@@ -111,7 +111,12 @@ pub async fn anchor(
     let Some(found) = files.folder.as_ref().filter(|_| is_whole || version.is_some()) else {
         return Err(ApiError::new(Problem::FILE_NOT_FOUND, "the file or directory does not exist"));
     };
-    Ok(Some((folder.clone(), Anchor::new(found.deletions, version))))
+    let anchor = Anchor::new(found.deletions, version);
+    // Following it records whether it is in a private directory now.
+    let Followed::At(anchor) = anchor.follow(found.deletions, &files.versions) else {
+        return Ok(Some((folder.clone(), anchor)));
+    };
+    Ok(Some((folder.clone(), anchor)))
 }
 
 /// A vault's directory may hold only notes, which have no current version.

@@ -82,6 +82,8 @@ fn another_file_with_its_name_is_in_doubt() {
     check(&[(1, "plan.doc", 2, 5), (2, "lease.doc", 2, 10), (1, "plan.doc", 3, 10)], "doubt");
     check(&[(2, "lease.doc", 1, 10), (1, "plan.doc", 2, 10), (1, "plan.doc", 3, DAY_S)], "doubt");
     check(&[(1, "", 0, 10), (2, "plan.doc", 2, DAY_S)], "doubt");
+    // `mv tax.doc plan.doc`, whose deletion may be saved later.
+    check(&[(2, "tax.doc", 2, 5), (1, "plan.doc", 2, DAY_S)], "doubt");
     check(&[(1, "plan.bak", 1, 10), (2, "plan.doc", 2, DAY_S)], "doubt");
     check(&[(1, ".trash/plan.doc", 1, 10), (2, "plan.doc", 2, 12)], "doubt");
     check(&[(2, "tax.doc", 2, 5), (1, "", 0, 10), (2, "plan.doc", 2, 11)], "doubt");
@@ -119,4 +121,15 @@ fn a_whole_folder_is_in_doubt_once_it_was_deleted() {
     let anchor = Anchor::new(0, None);
     assert_eq!(anchor.follow(0, &[]), Followed::At(anchor.clone()));
     assert!(matches!(anchor.follow(2, &[]), Followed::Doubt(_)));
+}
+
+#[test]
+fn a_source_is_withdrawn_once_a_directory_above_it_becomes_private() {
+    let directory = |id, path| Version { kind: Kind::Directory, ..version(id, id, path, 0, 0) };
+    let open = [directory(1, "Docs"), directory(2, "Docs/Trip")];
+    let closed = [Version { private: true, ..open[0].clone() }, open[1].clone()];
+    let approved = Anchor::new(0, Some(&open[1]));
+    assert_eq!(approved.follow(0, &closed), Followed::At(approved.clone()));
+    let Followed::At(followed) = approved.follow(0, &open) else { panic!("it has not moved") };
+    assert_eq!(followed.follow(0, &closed), Followed::Gone);
 }

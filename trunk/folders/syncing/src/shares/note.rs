@@ -101,6 +101,9 @@ pub(super) async fn turn(
         if agreed.pending.is_none() && texts == [agreed.base.as_str(); 2] {
             continue;
         }
+        if agreed.pending.is_none() && texts[0] != agreed.base {
+            check_mode(&share.include, &records[0])?;
+        }
         if merging.name == BODY && agreed.pending.is_none() {
             check_hidden_text(&share.include, texts[0], [&agreed.base, texts[1]])?;
         }
@@ -118,6 +121,15 @@ pub(super) async fn turn(
         merging.finish(agreed.base, pending).await?;
     }
     super::name::turn(share, sides, is_in_charge).await
+}
+
+/// Stalls the share if the note's file has become private since the owner shared it.
+fn check_mode(include: &[Include], note: &Record) -> Result<(), ApiError> {
+    let mode = note.value.as_deref().and_then(|fields| fields.get(rhizome_files::PRIVATE_NOTE));
+    if mode != Some(&Value::Bool(true)) || include.contains(&Include::Private) {
+        return Ok(());
+    }
+    Err(stall("your note is now private; the members keep its earlier text until you stop sharing"))
 }
 
 /// Stalls the share if the private text hides something that the members do not have yet, and that
@@ -151,7 +163,8 @@ impl Merging<'_> {
 
     fn record(&self, side: usize) -> Result<Record, ApiError> {
         let (replica, path) = self.sides[side];
-        let gone = ["your private note was deleted", "the shared note was deleted"][side];
+        let private = "your private note was deleted; the members keep theirs until you delete it";
+        let gone = [private, "the shared note was deleted"][side];
         read(replica, DEFAULT_APP, path)?.ok_or_else(|| stall(gone))
     }
 

@@ -90,7 +90,7 @@ mod tests {
     #[test]
     fn a_label_is_the_name_where_that_is_free() {
         let label = |path: &str, is_directory, taken: &[&str]| {
-            let anchor = Anchor { deletions: 0, file: None, path: path.to_owned(), is_directory };
+            let anchor = Anchor { path: path.to_owned(), is_directory, ..Anchor::new(0, None) };
             let title = path.rsplit('/').next().unwrap();
             label(&anchor, title, "Ana/B", |name| !taken.contains(&name.as_str())).to_string()
         };

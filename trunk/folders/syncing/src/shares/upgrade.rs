@@ -68,7 +68,7 @@ fn of_version_1(share: &Share, deletions: u32, sources: &Sources) -> Anchor {
     match versions.max_by_key(|version| (version.until_ms, version.from_ms)) {
         Some(version) => Anchor { path, ..Anchor::new(deletions, Some(version)) },
         None => {
-            Anchor { deletions, file: Some((file, VersionId(file.0))), path, is_directory: true }
+            Anchor { file: Some((file, VersionId(file.0))), path, ..Anchor::new(deletions, None) }
         }
     }
 }

@@ -288,5 +288,5 @@ pub(super) async fn anchor_files(
 /// The anchor of a file or directory without a version.
 pub(super) fn lost_anchor(file: FileId, path: &str, is_directory: bool) -> Anchor {
     let file = Some((file, VersionId([0; 16])));
-    Anchor { deletions: 0, file, path: path.to_owned(), is_directory }
+    Anchor { file, path: path.to_owned(), is_directory, ..Anchor::new(0, None) }
 }
