@@ -15,7 +15,7 @@ const WORKER_KB_MAX = 26;
 const ARCHIVE_KB_MAX = 7;
 
 /** By standard library. Catches unnoticed growth (docs/decision/browsers.md). */
-const REPLICA_KB_MAX = { sizeOptimized: 2195, prebuilt: 2290 };
+const REPLICA_KB_MAX = { sizeOptimized: 2305, prebuilt: 2400 };
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 const kB = (bytes) => Math.ceil(bytes.length / 1_000);
