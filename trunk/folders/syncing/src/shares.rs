@@ -30,11 +30,23 @@ mod worker;
 use record::{Share, State};
 use rhizome_api::status::Finding;
 use rhizome_api::{ApiError, Problem};
+use rhizome_files::FolderId;
 use rhizome_node::{Features, Identity, IdentityHook, Node, add_methods};
 use std::sync::Arc;
 
 /// The name of the check in `status`.
 const CHECK: &str = "shares";
+
+/// Stops the shares of a vault's directories until the owner approves them again. They left out the
+/// notes, which are about to become files.
+pub(crate) async fn ask_about_notes(identity: &Identity, vault: FolderId) -> Result<(), ApiError> {
+    for share in Share::all(identity)? {
+        if share.is_from(vault) && !share.stopped && !share.is_single() {
+            share.ask(identity, "the notes of its vault are ordinary files now").await?;
+        }
+    }
+    Ok(())
+}
 
 /// What one turn of a share left to do.
 enum Progress {

@@ -173,6 +173,8 @@ export function switchNotes(world, { pod }) {
     const command = tree.isVault ? 'folder notes --off' : world.wasVault ? 'folder notes --on' : 'folder add --notes';
     await run(pod, command, pathOn(pod, tree.root));
     world.wasVault = true;
+    // A share left the notes out, and asks before it copies them as files.
+    for (const { url, approval } of world.outlets) approval.mayAsk ||= tree.isVault && !url;
     tree.isVault = !tree.isVault;
     return tree.isVault ? 'on' : 'off';
   });

@@ -83,6 +83,7 @@ async fn switch(node: &Node, replica: &Arc<Identity>, known: &Known) -> Result<F
     running(node, known).await?;
     if folder.notes {
         block_in_place(|| check_only_holder(&**replica, &folder))?;
+        crate::shares::ask_about_notes(replica, folder.id()).await?;
         (folder.notes, folder.notes_toggles) = (false, folder.notes_toggles.saturating_add(1));
     } else {
         block_in_place(|| make_vault(replica, &mut folder))?;

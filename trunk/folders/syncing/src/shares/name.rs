@@ -38,7 +38,9 @@ pub(super) async fn turn(
         "file": file.or(share.file.as_deref()),
     });
     let directory = split(shared.path.as_deref().unwrap_or_default()).0;
-    let path = file.map(|file| format!("{directory}{file}"));
+    // A copy without a path gets one only when the original is renamed.
+    let is_named = shared.path.is_some() || share.file.is_some();
+    let path = file.filter(|_| is_named).map(|file| format!("{directory}{file}"));
     let changes = [("title", title, &shared.title), ("path", path, &shared.path)];
     let changes = changes.into_iter().filter(|(_, new, old)| new.is_some() && new != *old);
     let changes = Vec::from_iter(changes.map(|(name, new, _)| (name.to_owned(), json!(new))));

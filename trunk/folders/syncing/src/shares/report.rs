@@ -214,6 +214,7 @@ fn remains(share: &api::Share, space: Option<&SpaceInfo>) -> String {
         Some(0) if share.state == ShareState::Withdrawing => {
             format!("Until the space confirms the deletions, the copies may stay {place}.")
         }
+        Some(0) if share.edited > 0 => "The unchanged copies are gone.".to_owned(),
         Some(0) => "The space has no copies. Members keep what they have downloaded.".to_owned(),
         Some(count) => format!("{} {place}.", counted(count, "file stays", "files stay")),
     };
@@ -221,7 +222,9 @@ fn remains(share: &api::Share, space: Option<&SpaceInfo>) -> String {
         0 => copies,
         count => {
             let files = counted(count, "file", "files");
-            format!("{copies} Members have edited, renamed or restored {files}, which they keep.")
+            format!(
+                "{copies} Members have edited, renamed or restored {files}; those stay {place}."
+            )
         }
     }
 }

@@ -1,3 +1,5 @@
+//! Runs the planner against a private folder and a space in memory.
+
 use super::*;
 use rhizome_api::outgoing::Include;
 use rhizome_files::UNTIL_MAX;
