@@ -495,7 +495,6 @@ pub const TABLE: &[Row] = &[
         &[
             "root/identity",
             "root/channel",
-            "trunk/documents/schema",
             "trunk/documents/doc",
             "trunk/documents/files",
             "trunk/documents/api",

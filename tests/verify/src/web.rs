@@ -36,9 +36,10 @@ pub const PURE: &[&str] = &[
     "rhizome-lens",
     "rhizome-activity",
     "rhizome-reduce",
+    "rhizome-location",
+    "rhizome-publish",
     "rhizome-handlers",
     "rhizome-takeout",
-    "rhizome-location",
 ];
 
 /// The replica for JavaScript, which is made of them.

@@ -422,6 +422,8 @@ async function oneTimeCopy({ pod, ben, shared: { space } }) {
 }
 
 async function deleteShared({ ana, pod, ben, shared }) {
+  // Each photo has a month of its own now, and only the tiles near the screen exist.
+  await ben.page.setViewportSize({ width: 375, height: 2500 });
   await openAlbum(ben, 'Trip');
   const all = ['live.heic', 'cat.jpg', 'beach1.jpg', 'IMG_20220102_030405.jpg'];
   await shows(ben, all);

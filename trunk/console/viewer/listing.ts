@@ -58,13 +58,27 @@ function parseFile(value: unknown): SharedFile {
   };
 }
 
+/** Making names safe can make two equal, and a download would then keep only one. */
+function withDistinctPaths(files: SharedFile[]) {
+  const numbers = new Map(files.map(({ path }) => [path, 0]));
+  return files.map((file) => {
+    let [path, number] = [file.path, (numbers.get(file.path) ?? 0) + 1];
+    while (number > 1 && numbers.has(path)) {
+      path = file.path.replace(/(\.[^./]*)?$/, (extension) => ` (${number})${extension}`);
+      if (numbers.has(path)) number += 1;
+    }
+    numbers.set(path, 1).set(file.path, number);
+    return { ...file, path };
+  });
+}
+
 export function parseListing(value: unknown): Listing {
   const { v, layout, title, files, omitted, hidden_text } = Object(value);
   if (v !== 1 || !Array.isArray(files)) throw invalid();
   return {
     layout: LAYOUTS.find((it) => it === layout) ?? 'folder',
     title: text(title).replace(UNSAFE, ' ').trim() || 'Shared with you',
-    files: files.map(parseFile),
+    files: withDistinctPaths(files.map(parseFile)),
     omitted: isCount(omitted) ? omitted : 0,
     showsHiddenText: hidden_text === true,
   };

@@ -131,6 +131,7 @@ fn secrets_are_never_flags() {
             "move words_file",
             "remove words_file",
             "create password_file",
+            "update password_file",
             "leave words_file",
             "rescue words_file",
             "connect code_file",

@@ -34,8 +34,9 @@ export async function planNote(from: Place, note: string, include: Include[]): P
   if (list.files.length === 0) throw new Error('A note in a hidden folder cannot be shared.');
   // Imports from other apps have properties that are not in the text.
   const isInText = (name: string) => asText(fields.body).includes(`${name}::`);
-  const hasOthers = !Object.keys(fieldsOf(fields.properties)).every(isInText);
-  if (hasOthers && !include.includes('properties')) list.removed.push('properties');
+  const hasLabels = asTexts(fields.tags).some((tag) => !writtenTags(fields).includes(tag));
+  const hasOthers = hasLabels || !Object.keys(fieldsOf(fields.properties)).every(isInText);
+  if (hasOthers && ![...include, ...list.removed].includes('properties')) list.removed.push('properties');
   return { note, fields, include, list };
 }
 
@@ -99,8 +100,9 @@ export async function prepareCopy(from: Place, to: Place, plan: Plan) {
     body: isStored ? note.reference : canMerge ? body : cleaned,
     ...(!isStored && !canMerge && { items: undefined }),
   };
-  const hiddenTags = writtenTags(fields).filter((tag) => !writtenTags(copy).includes(tag));
-  if (copy.tags) copy.tags = asTexts(copy.tags).filter((tag) => !hiddenTags.includes(tag));
+  // A tag that no text has, such as a label from Keep, is a property.
+  const mayLeave = (tag: string) => writtenTags(copy).includes(tag) || (hasProperties && !writtenTags(fields).includes(tag));
+  if (copy.tags) copy.tags = asTexts(copy.tags).filter(mayLeave);
   const hasAllFiles = !isCleaned && attachmentsOf(copy).length === attachmentsOf({ ...others, attachments }).length;
   return { copy, refused, canMerge, isWhole: hasAllFiles && !note.is_cleaned && list.removed.length === 0 };
 }
