@@ -42,7 +42,8 @@ pub struct Anchor {
 pub enum Followed {
     /// Here. The caller stores the anchor if it has changed, because old versions expire.
     At(Anchor),
-    /// It is deleted, in a directory that became private, or in the middle of an editor's save. It may return.
+    /// It is deleted, in a directory that became private, or in the middle of an editor's save.
+    /// It may return.
     Gone,
     /// Something else may have taken its place. Nothing new may leave until the owner chooses. The
     /// caller stores the question, because its evidence expires.

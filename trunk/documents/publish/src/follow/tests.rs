@@ -1,3 +1,5 @@
+//! Follows files and directories through made-up histories.
+
 use super::*;
 use rhizome_files::{Digest, UNTIL_MAX};
 
