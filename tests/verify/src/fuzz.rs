@@ -27,7 +27,7 @@ const TARGETS: &[(&str, &[&str])] = &[
     ("link", &["root/identity"]),
     ("import", &["trunk/documents/import"]),
     ("ipfs", &["root/ipfs"]),
-    ("location", &["trunk/sites/location"]),
+    ("location", &["trunk/documents/location"]),
     ("search", &[]),
     ("office", &[]),
     ("dav", &[]),

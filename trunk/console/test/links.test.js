@@ -17,7 +17,7 @@ import { runSteps } from './steps.js';
 
 const ATTACK = 'document.title=`ran`';
 const NAME = `<img src=x onerror=${ATTACK}>.txt`;
-const located = (name) => readFileSync(join(ROOT, 'trunk/sites/location/fixtures', name));
+const located = (name) => readFileSync(join(ROOT, 'trunk/documents/location/fixtures', name));
 const TRIP = {
   [NAME]: 'A hostile name',
   'page.html': `<script>${ATTACK}</script>`,

@@ -11,7 +11,7 @@ import { launchFor, newPhone } from './phone.js';
 import { Pod, ROOT, folderWith, until } from './pod.js';
 import { runSteps } from './steps.js';
 
-const PHOTO = await readFile(join(ROOT, 'trunk/sites/location/fixtures/located.jpg'));
+const PHOTO = await readFile(join(ROOT, 'trunk/documents/location/fixtures/located.jpg'));
 const PLAN = 'See [[Packing]] %%ask Ben%%\n\n![[hut.jpg]] ![[map.svg]] ![[pin.txt]]\n';
 const FRONT_MATTER = '---\nbudget: SECRET\ntags: [SECRET]\n---\n';
 const VAULT = {

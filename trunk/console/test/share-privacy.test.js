@@ -12,7 +12,7 @@ import { calendar, card, davClient, findRecord, storeOutdated } from './records.
 const SPACE = ['--space', 'Family'];
 const INVITED = '1 person with an open invite';
 
-const LOCATED = join(ROOT, 'trunk/sites/location/fixtures/located.jpg');
+const LOCATED = join(ROOT, 'trunk/documents/location/fixtures/located.jpg');
 
 const closed = (tab) => tab.page.locator('dialog').first().waitFor({ state: 'detached' });
 

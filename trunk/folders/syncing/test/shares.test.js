@@ -24,7 +24,7 @@ const PRIVATE = { 'Soup.md': 'leeks\nsalt\n', 'tax.png': 'private', 'Trip/.env':
 const texts = (directory) =>
   Object.fromEntries([...readDirectory(directory)].map(([path, bytes]) => [path.replace(/ \w{8}\)/, ')'), `${bytes}`]));
 
-const PHOTO = readFileSync(new URL('../../../sites/location/fixtures/located.jpg', import.meta.url));
+const PHOTO = readFileSync(new URL('../../../documents/location/fixtures/located.jpg', import.meta.url));
 
 function write(directory, files) {
   for (const [path, contents] of Object.entries(files)) {

@@ -19,7 +19,7 @@ import { statusOf, visit } from './support.js';
 
 const { startShare } = await load('app/share/shares.ts');
 
-const located = (name) => readFileSync(join(ROOT, 'trunk/sites/location/fixtures', name));
+const located = (name) => readFileSync(join(ROOT, 'trunk/documents/location/fixtures', name));
 const FILM = randomBytes(2 * MIB + 5);
 const FILES = {
   'Diary.md': 'A private diary',

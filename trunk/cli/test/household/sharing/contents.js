@@ -6,7 +6,7 @@ import { text } from '../oracle.js';
 /** @typedef {import('./tree.js').Version} Version */
 
 /** It has a position in its index, and another in the earlier index that an iPhone leaves. */
-const MOVIE = new URL('../../../../sites/location/fixtures/stale-location.mov', import.meta.url);
+const MOVIE = new URL('../../../../documents/location/fixtures/stale-location.mov', import.meta.url);
 const MOVIE_POSITION = '+48.8584+002.2945+035.000/';
 
 /** Starts a message of the encoder, which is part of the first frame. */
