@@ -33,5 +33,16 @@ export async function moveWithLinks(context: Context, folder: Folder, path: stri
         '# ^ | [ ] or start with a dot. Choose another name.',
     );
   }
-  return workspace.organizer.followFiles(notes, plan, move);
+  const failed = await workspace.organizer.followFiles(notes, plan, move);
+  const hadNotes = notes.some(({ file }) => file.startsWith(`${path}/`));
+  if (hadNotes && failed.length === 0) await deleteIfEmpty(folder, path);
+  return failed;
+}
+
+/** A pod restores a moved directory while its notes are still there, because they move later. */
+async function deleteIfEmpty(folder: Folder, path: string) {
+  const entries = await listEntries(folder, '', true);
+  const left = entries.filter((entry) => `${entry.path}/`.startsWith(`${path}/`));
+  if (left.length === 0 || left.some(({ kind }) => kind !== 'directory')) return;
+  await folder.backend.call('files.delete', { folder: folder.id, path, recursive: true });
 }
