@@ -315,7 +315,7 @@ async function withdraw({ host, ana, ben, bens, shares }) {
   const { id } = (await shares()).find((it) => it.title === 'Trip');
   const { state, copies: left, remains } = await run(ana, 'space unshare --withdraw', id);
   assert.deepEqual([state, left], ['ended', 0]);
-  assert.match(remains, /^The space has no copies/);
+  assert.match(remains, /^The unchanged copies are gone.*1 file; those stay in Family, for Ben and anyone who joins later/);
   await eventually(() => texts(bens), { 'bens.txt': 'by Ben', 'added.txt': 'by Ben' });
   if (!LONG) return;
   const { id: tax } = (await shares()).find((it) => it.title === 'Docs');
