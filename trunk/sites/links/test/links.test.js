@@ -113,7 +113,7 @@ async function aDirectoryAndNothingElse(world) {
   await assert.rejects(visit(`${trip.url.split('#')[0]}#${note.url.split('#')[1]}`), /incomplete/);
   const records = Buffer.concat([...readDirectory(join(host.dir, 'records')).values()]);
   for (const secret of ['ferry', 'Plan.md', 'Trip', trip.url.split('#')[1], FILM.subarray(0, 32)]) {
-    assert.ok(!records.includes(secret));
+    assert.ok(!records.includes(secret), `the host has ${secret} at ${records.indexOf(secret)} of ${records.length} bytes`);
   }
   Object.assign(world, { trip, note });
 }
